@@ -86,9 +86,16 @@ extension Host {
             http?.setReachable(isReachable(instance), ListenerID(agent: instance.number, number: 0))
         }
         for entry in tunnels.open.values where number == nil || entry.instance.number == number { adjust(entry) }
+        // A test may call an instance as soon as it has broken it.
+        if changed.contains(where: { $0.map(missesCalls) ?? false }) { return watchForFailedCalls() }
         if tunnels.isReviewDue { return }
         tunnels.isReviewDue = true
-        loop.later { [weak self] in self?.watchForFailedCalls() }
+        loop.later { [weak self] in self?.reviewFailedCalls() }
+    }
+
+    private func missesCalls(_ instance: Instance) -> Bool {
+        world.cluster.links[instance.machine] == .dead || !isReachable(instance)
+            || world.refusingAgents.contains(instance.number)
     }
 
     private func isReachable(_ instance: Instance) -> Bool {
@@ -108,23 +115,22 @@ extension Host {
     }
 
     /// Watches for calls that find nobody while instances are dead, unreachable or have left their first address.
-    private func watchForFailedCalls() {
+    private func reviewFailedCalls() {
         tunnels.isReviewDue = false
         let instances = world.cluster.instances
-        let isNeeded =
-            instances.haveMoved || world.refusingAgents.contains { $0 >= Instance.first }
-            || instances.all.contains { world.cluster.links[$0.machine] == .dead || !isReachable($0) }
-        if !isNeeded || http == nil {
-            tunnels.failedCalls.take()?.close()
-        } else if tunnels.failedCalls == nil {
-            tunnels.failedCalls = FailedCalls(on: loop) { [unowned self] call in
-                // The port of a blocking call is unknown, but an instance with an address of its own has only one.
-                let instances = world.cluster.instances
-                let ports = call.port > 0 ? [Int(call.port)] : instances.ports
-                let locations = ports.lazy.map { call.ip.description(port: $0) }
-                guard let location = locations.first(where: { instances.instance(at: $0) != nil }) else { return }
-                world.missed(location, by: "127.0.0.1:\(call.clientPort)")
-            }
+        if instances.haveMoved || instances.all.contains(where: missesCalls) { return watchForFailedCalls() }
+        tunnels.failedCalls.take()?.close()
+    }
+
+    private func watchForFailedCalls() {
+        guard tunnels.failedCalls == nil, http != nil else { return }
+        tunnels.failedCalls = FailedCalls(on: loop) { [unowned self] call in
+            // The port of a blocking call is unknown, but an instance with an address of its own has only one.
+            let instances = world.cluster.instances
+            let ports = call.port > 0 ? [Int(call.port)] : instances.ports
+            let locations = ports.lazy.map { call.ip.description(port: $0) }
+            guard let location = locations.first(where: { instances.instance(at: $0) != nil }) else { return }
+            world.missed(location, by: "127.0.0.1:\(call.clientPort)")
         }
     }
 }
