@@ -3,9 +3,10 @@
 /// The complete core: a cluster, and the API of its agents. It is pure. The shell or a test tells it the time and
 /// carries out its effects.
 final class World {
-    let cluster: Cluster
-    let api: API
-    let dns: DNSResponder
+    /// Only a checkpoint replaces these.
+    private(set) var cluster: Cluster
+    private(set) var api: API
+    private(set) var dns: DNSResponder
     /// The faults between the agents and their clients.
     var wire: Wire
     var wireRandom: SeededRandom
@@ -18,7 +19,7 @@ final class World {
     /// The past of the cluster, for pictures.
     let history = History()
     /// The time at which the world was ready for its first client.
-    let readyAt: Instant
+    var readyAt: Instant
     /// Gets every fact before it takes effect.
     private(set) var recorder: Recorder?
     /// Passes a fact to all processes that share this world. Nil if there is only one.
@@ -61,6 +62,16 @@ final class World {
         }
         history.begin(cluster)
         recorder = plan.recording.map { Recorder(plan, $0, of: cluster) }
+    }
+
+    /// Goes on with another cluster, which has the same agents. There must be no faults on the wire.
+    func replace(_ new: Cluster) {
+        (cluster, api, dns) = (new, API(cluster: new, routes: Self.routes), DNSResponder(cluster: new))
+        new.observer = { [history, unowned new] in history.note($0, in: new) }
+        wireRandom = new.random.fork("wire")
+        wire = Wire(desk: WireRuleTable(random: wireRandom))
+        history.begin(new)
+        recorder?.cluster = new
     }
 
     /// Puts an agent into the state before its second full sync, which a new agent of Consul begins within three
@@ -136,6 +147,10 @@ final class World {
         case .hung(let process, let isOver): hung(process, isOver: isOver)
         case .leaving(let process): leaves(process)
         case .missed(let location, let client): missed(location, by: client)
+        case .checkpoint(nil): try takeCheckpoint()
+        case .checkpoint(let saved?):
+            recorder?.note(fact)
+            try resume(from: saved)
         case .heartbeats, .file, .effects, .end: break
         }
     }

@@ -76,6 +76,8 @@ final class SharingNetwork {
     /// False if faults may also hit most of the processes at once.
     var keepsMajority = true
     var writes = true
+    /// The number of times that a process has begun from a snapshot.
+    var loads = 0
 
     init(seed: UInt64) {
         self.seed = seed
@@ -237,6 +239,7 @@ final class SharingNetwork {
             guard processes[number].incarnation == incarnation else { return }
             queue.schedule(at: now + Sharing.reviewInterval, .review(number, incarnation: incarnation))
             review(number)
+            if random.below(8) == 0 { checkpoint(at: number) }
             // An agent with `retry_join` tries again.
             let process = processes[number]
             if process.joins, process.core.contacts.isEmpty, process.core.order.members.count < 2 {
@@ -321,6 +324,8 @@ final class SharingNetwork {
             add("world \(seed) \(time.nanoseconds)", to: process)
         case .reset: add("reset", to: process)
         case .apply(let event, let time, let index): apply(event, at: time, index, process, number)
+        case .save(let snapshot): save(snapshot, at: number)
+        case .load(let snapshot): load(snapshot, into: process)
         case .serve:
             process.isWaiting = false
             process.host?.serve(process.name)
@@ -378,18 +383,4 @@ final class SharingNetwork {
     }
 
     private func add(_ event: String, to process: Process) { process.events.append(event) }
-
-    /// All copies of a world must have the same events in the same order.
-    private func compareCopies() {
-        let groups = Dictionary(
-            grouping: processes.filter { $0.isRunning && !$0.isAlone && !$0.isWaiting && $0.core.isShared },
-            by: { $0.core.own.since })
-        for group in groups.values {
-            let longest = group.max { $0.events.count < $1.events.count }!
-            for process in group where !longest.events.starts(with: process.events) {
-                let place = zip(longest.events, process.events).enumerated().first { $1.0 != $1.1 }
-                violation = "seed \(seed): \(longest.name) and \(process.name) differ: \(String(describing: place))"
-            }
-        }
-    }
 }

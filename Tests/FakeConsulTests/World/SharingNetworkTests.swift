@@ -164,6 +164,23 @@ struct SharingNetworkTests {
         expect(network.wait(.milliseconds(3_500)) { has(.critical) }, "seed \(seed)")
     }
 
+    @Test(arguments: Effort.seeds(3)) func restartedProcess_beginsFromASnapshot_withTheSameWorld(seed: UInt64) throws {
+        let network = try startAgents(seed: seed)
+        let clients = SharedClients(network)
+        network.run(for: .seconds(5))
+        let loads = network.loads
+        clients.kill(3)
+        network.run(for: .seconds(1))
+        network.restart(3, joining: 0)
+        network.run(for: .seconds(3))
+        clients.isStopped = true
+        _ = network.converge()
+        expect(network.loads > loads, "seed \(seed)")
+        expectEqual(Set(network.processes.map { $0.host?.world.cluster.trace.hash }).count, 1, "seed \(seed)")
+        expectEqual(LinearizabilityChecker.check(clients.history), .valid, "seed \(seed)")
+        expect(network.processes[0].core.order.raft.log.firstIndex > 100, "seed \(seed)")
+    }
+
     /// The world may be some events behind the order, and so answer for a process that has ended.
     @Test func lateAnswer_isLost_afterTheEndOfTheLeader() {
         let network = start("abc", seed: 1)

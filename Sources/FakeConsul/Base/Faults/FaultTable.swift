@@ -62,7 +62,7 @@ extension Injection: JSONWritable {
 /// The active faults. The table describes the intended state; the cluster applies it.
 struct FaultTable: Sendable {
     private(set) var active: [ActiveFault] = []
-    private var lastNumber = 0
+    var lastNumber = 0
 
     /// The maximum number of active faults. Each one costs time in every lookup.
     static let maxActiveFaults = 1_000

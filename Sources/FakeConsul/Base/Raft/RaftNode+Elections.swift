@@ -74,6 +74,15 @@ extension RaftNode {
         standIfAlone()
     }
 
+    /// Goes on in the present term under a known leader, as if the node had never stopped.
+    mutating func resume(under leader: ServerID) {
+        lastContact = now
+        guard leader == id, membership.latest.hasVote(id) else { return setLeader(leader) }
+        disarm(.heartbeatTimeout)
+        becomeLeader()
+        effects.removeAll { if case .became = $0 { true } else { false } }
+    }
+
     mutating func received(_ reply: VoteReply, from voter: ServerID) {
         guard role == .candidate else { return }
         if reply.term > electionTerm { return becomeFollower(in: reply.term) }

@@ -42,6 +42,11 @@ struct EventQueue<Event> {
     var next: Instant? { heap.first?.deadline }
     var nextID: EventID? { heap.first.map { EventID(slot: $0.slot, sequence: $0.sequence) } }
 
+    /// The deadlines of all events, perhaps also of cancelled ones.
+    var deadlines: [EventID: Instant] {
+        Dictionary(uniqueKeysWithValues: heap.map { (EventID(slot: $0.slot, sequence: $0.sequence), $0.deadline) })
+    }
+
     /// Adds an event. If its deadline has already passed, it runs next, after those with an earlier deadline.
     @discardableResult mutating func schedule(at deadline: Instant, _ event: Event) -> EventID {
         let sequence = nextSequence

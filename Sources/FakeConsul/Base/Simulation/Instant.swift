@@ -97,3 +97,12 @@ struct VirtualClock: Sendable {
         outside = now
     }
 }
+
+extension VirtualClock: BinaryRecord {
+    init() { self.init(outside: Instant(nanoseconds: 0), inside: Instant(nanoseconds: 0)) }
+
+    mutating func fields(_ io: inout some BinaryFields) {
+        io(&rate, &outside, &inside)
+        rate = rate.map { Self.rates.contains($0) ? $0 : 1 }
+    }
+}

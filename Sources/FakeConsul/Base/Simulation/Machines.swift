@@ -34,6 +34,7 @@ final class Machines {
     }
 
     var nextDeadline: Instant? { queue.next }
+    var deadlines: [EventID: Instant] { queue.deadlines }
 
     /// Moves the time to the next event and runs it, or to the limit, and then returns false. Time never goes back.
     func runNext(upTo limit: Instant) -> Bool {

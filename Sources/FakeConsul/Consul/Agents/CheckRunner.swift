@@ -84,7 +84,7 @@ struct CheckRunners: Sendable {
 /// `consul agent/checks StatusHandler`).
 struct CheckThreshold: Equatable, Sendable {
     let successBeforePassing, failuresBeforeWarning, failuresBeforeCritical: Int
-    private(set) var successes, failures: Int
+    var successes, failures: Int
 
     /// Both counters start at their thresholds, so that the first outcome counts at once.
     init(_ type: CheckType) {

@@ -37,6 +37,14 @@ struct AutopilotMonitor: Sendable {
         lastUpdate = now
     }
 
+    /// Gives the healthy servers the times since which they were stable before a checkpoint.
+    mutating func resume(stableSince: [String: Instant]) {
+        for (place, server) in state.servers.enumerated() {
+            guard let since = stableSince[server.id.name] else { continue }
+            (state.servers[place].isHealthy, state.servers[place].stableSince) = (true, since)
+        }
+    }
+
     func lastBeat(of interval: Duration, before now: Instant) -> Instant {
         let elapsed = max(0, (now - startedAt).nanoseconds)
         return startedAt + .nanoseconds(elapsed - elapsed % interval.nanoseconds)

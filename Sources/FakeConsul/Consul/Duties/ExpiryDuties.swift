@@ -5,7 +5,7 @@
 /// Like Consul's, the timers run for twice the TTL, and restart with each new leader.
 final class SessionExpiry: LeaderDuty {
     private unowned let leader: any Leader
-    private var timers: [String: EventID] = [:]
+    private(set) var timers: [String: EventID] = [:]
 
     init(of leader: any Leader) { self.leader = leader }
 
@@ -27,8 +27,17 @@ final class SessionExpiry: LeaderDuty {
     /// Starts a session's timer, or restarts it after a renewal.
     func restart(_ session: Session) {
         guard let ttl = session.ttlDuration, ttl > .zero else { return }
-        stop(session.id)
-        timers[session.id] = leader.later(leader.duration(of: ttl * 2)) { [unowned self] in expire(session.id) }
+        expire(session.id, after: leader.duration(of: ttl * 2))
+    }
+
+    /// Gives the sessions the deadlines that they had before a checkpoint.
+    func resume(_ ends: [String: Instant]) {
+        for id in timers.keys.sorted() { ends[id].map { expire(id, after: $0 - leader.now) } }
+    }
+
+    private func expire(_ id: String, after delay: Duration) {
+        stop(id)
+        timers[id] = leader.later(delay) { [unowned self] in expire(id) }
     }
 
     private func stop(_ id: String) { if let timer = timers.removeValue(forKey: id) { leader.cancel(timer) } }
@@ -106,7 +115,7 @@ final class TombstoneRemoval: LeaderDuty {
 
     private unowned let leader: any Leader
     /// The highest index of the tombstones that expire at each time.
-    private var expiring: [Instant: LogIndex] = [:]
+    private(set) var expiring: [Instant: LogIndex] = [:]
     private var newest: LogIndex = 0
 
     init(of leader: any Leader) { self.leader = leader }
@@ -124,7 +133,15 @@ final class TombstoneRemoval: LeaderDuty {
         guard !leader.store.kv.tombstones.isEmpty else { return }
         let granularity = Self.granularity.nanoseconds
         let due = (leader.now + Self.lifetime).nanoseconds
-        let time = Instant(nanoseconds: due + granularity - due % granularity)
+        remove(upTo: index, at: Instant(nanoseconds: due + granularity - due % granularity))
+    }
+
+    /// Gives the tombstones the deadlines that they had before a checkpoint.
+    func resume(_ ends: [Instant: LogIndex]) {
+        for (time, index) in ends.sorted(by: { $0.key < $1.key }) { remove(upTo: index, at: time) }
+    }
+
+    private func remove(upTo index: LogIndex, at time: Instant) {
         let isScheduled = expiring.updateValue(index, forKey: time) != nil
         if !isScheduled { leader.later(time - leader.now) { [unowned self] in expire(at: time) } }
     }

@@ -85,7 +85,7 @@ extension GossipPool {
         while participants.count <= member { participants.append(Participant()) }
     }
 
-    private mutating func forgetAll(of member: Int) {
+    mutating func forgetAll(of member: Int) {
         for subject in participants[member].views.keys.sorted() {
             cancelStep(of: member, about: subject)
             if let reaping = participants[member].views[subject]?.reaping { queue.cancel(reaping) }

@@ -167,7 +167,7 @@ extension [UInt8] {
 ///
 /// Only the leader checks them, before it proposes a write. Snapshots don't contain them.
 struct LockDelays {
-    private var ends: [KVKey: Instant] = [:]
+    var ends: [KVKey: Instant] = [:]
     /// The number of entries that triggers the next cleanup.
     private var limit = 64
 

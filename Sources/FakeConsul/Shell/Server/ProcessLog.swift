@@ -77,11 +77,12 @@ final class ProcessLog: EventLoop.Participant {
 
     private func write(_ agent: Agent, _ place: Int, to lines: inout [(time: Instant, bytes: [UInt8])]) {
         let last = written[place]
-        // A new process begins a new log.
-        let isSame = last.agent === agent && last.process == agent.incarnation
+        // A new process begins a new log. A checkpoint gives the agent another object, but keeps its log.
+        let isResumed = last.agent.startedAt == agent.startedAt && last.count <= agent.log.count
+        let isSame = last.agent === agent ? last.process == agent.incarnation : isResumed
         if isSame && last.count == agent.log.count { return }
         var entries = agent.log.entries(from: isSame ? last.count : 0)[...]
-        if last.agent !== agent, host.sharing?.core.mark != nil {
+        if last.agent !== agent, !isSame, host.sharing?.core.mark != nil {
             // The agent has moved to the world of other processes, and started there. This process has not.
             let start = entries.firstIndex { $0.line.message == "Consul agent running!" }
             entries = entries.dropFirst(start.map { $0 + 1 } ?? 0)

@@ -73,6 +73,7 @@ package struct Recording {
     private var joined: [AgentRecord] {
         facts.flatMap { (_, _, fact) -> [AgentRecord] in
             if case .joined(_, let agents) = fact { return agents }
+            if case .checkpoint(let saved?) = fact { return saved.agents.map(\.record) }
             return []
         }
     }
@@ -119,7 +120,7 @@ package struct RecordingTarget {
 /// Each fact is stored with the virtual time and the trace's hash, so that a replay notices the first difference.
 final class Recorder {
     private let target: RecordingTarget
-    private unowned let cluster: Cluster
+    unowned var cluster: Cluster
     /// Nil to keep tokens.
     private var mask: TokenMask?
     private var batch = BinaryWriter()
@@ -137,8 +138,8 @@ final class Recorder {
         let origin = WorldOrigin(plan, now: cluster.now)
         let masked = mask?.masked(origin) ?? origin
         // Set this after masking the origin, because the servers already know its tokens.
-        mask?.isDrawn = { [unowned cluster] secret in
-            cluster.serverAgents.contains { $0.server?.store.acl.token(secret: secret) != nil }
+        mask?.isDrawn = { [unowned self] secret in
+            self.cluster.serverAgents.contains { $0.server?.store.acl.token(secret: secret) != nil }
         }
         write(masked.binaryForm, after: Recording.mark)
     }

@@ -27,6 +27,7 @@ struct TokenMask {
         case .reload(let agent, let record, let files):
             .reload(agent: agent, record.map { masked($0) }, files.map { masked($0) })
         case .joined(let process, let agents): .joined(process: process, agents.map { masked($0) })
+        case .checkpoint(let saved): .checkpoint(saved.map { masked($0) })
         case .dns, .resolverAnswer, .probe, .command, .relay, .hangUp, .reported, .heartbeats, .file, .ended, .hung,
             .leaving, .missed, .effects, .end:
             fact
@@ -38,6 +39,19 @@ struct TokenMask {
         origin.configuration = masked(origin.configuration)
         origin.data = origin.data.map { masked($0) }
         return origin
+    }
+
+    private mutating func masked(_ saved: Checkpoint) -> Checkpoint {
+        var saved = saved
+        for (place, agent) in saved.agents.enumerated() {
+            saved.agents[place].record = masked(agent.record)
+            let tokens = JSONValue.reading(agent.tokens).map { masked($0, isSecret: true).orderedJSON }
+            saved.agents[place].tokens = Array((tokens ?? "").utf8)
+        }
+        for (place, query) in saved.queries.enumerated() {
+            saved.queries[place].request = query.request.map { masked($0) }
+        }
+        return saved
     }
 
     private mutating func masked(_ agent: AgentRecord) -> AgentRecord {

@@ -101,6 +101,7 @@ extension ConfigurationRecord {
         interfaces = configuration.facts.interfaces.addresses
         defaultInterface = configuration.facts.interfaces.defaultInterface
         certificateEnd = configuration.tls.certificateEnd
+        release = configuration.simulation.release
     }
 }
 

@@ -3,12 +3,18 @@
 /// A process's copy of the common order, and what follows from it.
 struct CommonOrder {
     /// A process that has a place in the world, or had one.
-    struct Member {
-        var hello: PeerHello
+    struct Member: BinaryRecord {
+        var hello = PeerHello()
         /// Changes each time that the process joins.
-        let mark: UInt64
+        var mark: UInt64 = 0
         /// The number of its last event.
         var lastNumber: UInt64 = 0
+        var hasEnded = false
+
+        mutating func fields(_ io: inout some BinaryFields) {
+            io(&hello, &mark)
+            io(&lastNumber, &hasEnded)
+        }
     }
 
     var raft: RaftNode<SharedEntry>
@@ -23,10 +29,15 @@ struct CommonOrder {
     /// By name.
     var members: [String: Member] = [:]
     var lastMark: UInt64 = 0
+    /// Stands for the events that the log no longer has; nil while it has all.
+    private(set) var snapshot: OrderSnapshot?
+    /// The approximate bytes of the events after the snapshot, and the real time at which it was taken.
+    var newBytes = 0
+    var savedAt = Instant(nanoseconds: 0)
 
     private static let timings = RaftTimings(
         heartbeatTimeout: .milliseconds(600), electionTimeout: .milliseconds(200),
-        leaderLeaseTimeout: .milliseconds(300), commitTimeout: .milliseconds(1))
+        leaderLeaseTimeout: .milliseconds(300), commitTimeout: .milliseconds(1), trailingLogs: 512)
 
     init(_ name: String, random: SeededRandom) {
         raft = RaftNode(id: ServerID(name), timings: Self.timings, random: random.fork("raft"))
@@ -38,9 +49,26 @@ struct CommonOrder {
     /// The names of the processes that decide about the common order.
     var voters: [String] { raft.membership.latest.servers.filter { $0.suffrage == .voter }.map(\.id.name) }
 
+    mutating func keep(_ new: OrderSnapshot) { if new.index > snapshot?.index ?? 0 { snapshot = new } }
+
     mutating func set(_ timer: RaftTimer, at deadline: Instant?) {
         timers.removeAll { $0.timer == timer }
         if let deadline { timers.append((timer, deadline)) }
+    }
+}
+
+/// The result of all events up to one of the common order.
+struct OrderSnapshot: BinaryRecord {
+    var index: LogIndex = 0
+    var time = Instant(nanoseconds: 0)
+    var seed: UInt64 = 0, lastMark: UInt64 = 0
+    var members: [String: CommonOrder.Member] = [:]
+    /// The world and its clock, in a form that the shell chooses.
+    var world: [UInt8] = []
+
+    mutating func fields(_ io: inout some BinaryFields) {
+        io(&index, &time, &seed)
+        io(&lastMark, &members, &world)
     }
 }
 

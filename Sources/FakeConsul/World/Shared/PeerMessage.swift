@@ -9,6 +9,8 @@ enum PeerMessage {
     /// An event for the common order of the receiver's world.
     case proposal(SharedEntry)
     case raft(RaftMessage<SharedEntry>)
+    /// The content of the next message about a snapshot.
+    case snapshot(OrderSnapshot)
     /// The sender has applied all events up to this one, and stored what its server has to store.
     case stored(LogIndex)
 }
@@ -21,6 +23,7 @@ extension PeerMessage: BinaryCodable {
         case .proposal(let event): writer.choice(2, event)
         case .raft(let message): writer.choice(3, message)
         case .stored(let event): writer.choice(4, event)
+        case .snapshot(let snapshot): writer.choice(5, snapshot)
         }
     }
 
@@ -31,6 +34,7 @@ extension PeerMessage: BinaryCodable {
         case 2: self = .proposal(try reader.value())
         case 3: self = .raft(try reader.value())
         case 4: self = .stored(try reader.value())
+        case 5: self = .snapshot(try reader.value())
         case let kind: throw reader.broken("unknown kind \(kind) of message")
         }
     }

@@ -11,6 +11,8 @@ enum SharedEvent {
     case time
     /// The world begins again, with the agents of all processes and no data.
     case reset
+    /// If the world is calm, it goes on from a checkpoint, and the events so far can be forgotten.
+    case checkpoint
 }
 
 extension SharedEvent: BinaryCodable {
@@ -21,6 +23,7 @@ extension SharedEvent: BinaryCodable {
         case .fact(let fact): writer.choice(2, fact)
         case .time: writer.choice(3)
         case .reset: writer.choice(4)
+        case .checkpoint: writer.choice(5)
         }
     }
 
@@ -31,6 +34,7 @@ extension SharedEvent: BinaryCodable {
         case 2: self = .fact(try reader.value())
         case 3: self = .time
         case 4: self = .reset
+        case 5: self = .checkpoint
         case let kind: throw reader.broken("unknown kind \(kind) of event")
         }
     }
@@ -92,6 +96,8 @@ enum SharingFact {
     /// An event has changed what a server of the world has to store, or this process's server has acknowledged another
     /// one's write in it. So the others wait for a report.
     case changedData(LogIndex)
+    /// The world has taken the checkpoint that `SharingEffect.save` asked for.
+    case saved(OrderSnapshot)
     /// This process has stored all that its agents have to store.
     case storedData
     /// A client's write got its answer in this event, which may have to wait until other processes know the event. The
@@ -119,6 +125,10 @@ enum SharingEffect {
     /// Begin the world again, with the agents of these processes and without data.
     case reset([PeerHello], seed: UInt64, at: Instant)
     case apply(SharedEvent, at: Instant, index: LogIndex)
+    /// Let the world take a checkpoint. If it does, add it to the snapshot, and report that.
+    case save(OrderSnapshot)
+    /// Begin a world from the checkpoint in the snapshot.
+    case load(OrderSnapshot)
     /// This process's agents have their place in the world.
     case serve
     /// Events that make no sense are skipped.

@@ -66,6 +66,7 @@ extension Sharing {
         case (_, nil): close(link)
         case (.proposal(let entry), let sender?): received(entry, from: sender, over: link)
         case (.raft(let message), let sender?): if sender.since == own.since { received(message, from: sender) }
+        case (.snapshot(let snapshot), let sender?): if sender.since == own.since { order.keep(snapshot) }
         case (.stored(let event), let sender?):
             guard sender.since == own.since else { return }
             answers.stored[sender.name] = event
@@ -80,7 +81,7 @@ extension Sharing {
             return emit(.refused(other, reason, over: link))
         }
         let former = contacts[position].hello
-        contacts[position].hello = other
+        (contacts[position].hello, contacts[position].sentSnapshot) = (other, 0)
         failures[other.name] = nil
         // This process may have moved to another world since it introduced itself.
         if contacts[position].toldWorld != own.since { introduce(position) }

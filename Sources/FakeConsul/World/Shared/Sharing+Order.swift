@@ -52,11 +52,13 @@ extension Sharing {
         switch event {
         case .fact(.joined):
             if case .alone = phase { found() }
+            // The process would have to repeat all events.
+            if order.newBytes > max(Self.bytesToRepeat, order.snapshot?.world.count ?? 0) { append(.checkpoint) }
             guard case .entering(var way) = phase else { return submit(entry) }
             way.guests.append(entry)
             phase = .entering(way)
+        case .world, .continued, .time, .checkpoint, .fact(.checkpoint): close(link)
         case .fact, .reset: if leads, sender.since == own.since, entry.sender == sender.name { submit(entry) }
-        case .world, .continued, .time: close(link)
         }
     }
 
@@ -71,6 +73,7 @@ extension Sharing {
 
     private mutating func apply(_ entry: SharedEntry) {
         order.lastTime = max(order.lastTime, entry.time)
+        order.newBytes += entry.event.count + Self.bytesOfEntry
         if !entry.sender.isEmpty {
             guard let member = order.members[entry.sender], member.mark == entry.mark,
                 member.lastNumber == entry.previous
@@ -85,6 +88,11 @@ extension Sharing {
             (order.members, order.lastMark, order.seed) = ([:], 0, seed)
             return emit(.begin(seed: seed, at: entry.time))
         case .reset: return emit(.reset(order.processes, seed: order.seed, at: entry.time))
+        case .checkpoint:
+            let snapshot = OrderSnapshot(
+                index: order.applied, time: entry.time, seed: order.seed, lastMark: order.lastMark,
+                members: order.members)
+            return emit(.save(snapshot))
         case .continued(let since): if case .member = phase { continued(since) }
         case .time: order.isTimeUnderWay = false
         // The process has asked twice.
@@ -93,8 +101,13 @@ extension Sharing {
         }
         emit(.apply(event, at: entry.time, index: order.applied))
         if case .fact(.joined(let process, _)) = event { joined(process) }
-        guard case .fact(.ended(own.name)) = event else { return }
-        // The others had lost contact with this process, but it lives.
+        guard case .fact(.ended(let name)) = event else { return }
+        order.members[name]?.hasEnded = true
+        if name == own.name { missed() }
+    }
+
+    /// The others had lost contact with this process, but it lives.
+    private mutating func missed() {
         if case .returning(let mark, _) = phase { phase = .returning(mark: mark, isMissing: true) }
         if case .member = phase { rejoin() }
     }
@@ -113,8 +126,12 @@ extension Sharing {
 
     private mutating func joined(_ process: PeerHello) {
         order.lastMark += 1
-        let mark = order.lastMark, isOwn = process.name == own.name && process.start == own.start
-        order.members[process.name] = CommonOrder.Member(hello: process, mark: mark)
+        order.members[process.name] = CommonOrder.Member(hello: process, mark: order.lastMark)
+        placed(process, mark: order.lastMark)
+    }
+
+    private mutating func placed(_ process: PeerHello, mark: UInt64) {
+        let isOwn = process.name == own.name && process.start == own.start
         switch phase {
         case .entering(let way) where isOwn:
             phase = .member(mark: mark)
@@ -140,13 +157,65 @@ extension Sharing {
         phase = .returning(mark: mark, isMissing: false)
         emit(.repeatEvents)
         let known = order.applied
-        order.applied = 0
+        (order.applied, order.newBytes) = (0, 0)
+        loadSnapshot()
         apply(upTo: known)
         emit(.returned)
         guard case .returning(let mark, let isMissing) = phase else { return }
         phase = .member(mark: mark)
         introduceAgain()
         if isMissing { rejoin() }
+    }
+
+    // MARK: Snapshots
+
+    /// The memory that an entry needs beside its event.
+    private static let bytesOfEntry = 200
+    /// The size of the events that a process repeats without a delay worth mentioning: about 700 requests.
+    private static let bytesToRepeat = 256 << 10
+    /// The size of the events, and the time since the last checkpoint, after which the next one is due. Checkpoints
+    /// restart some timers of the world, so they must not come more often than those fire.
+    private static let mostBytes = 4 << 20, checkpointInterval = Duration.seconds(60)
+
+    /// Asks the world for a checkpoint if the events take much more memory than that would.
+    mutating func reviewSize() {
+        guard order.newBytes > max(Self.mostBytes, 2 * (order.snapshot?.world.count ?? 0)) else { return }
+        // A process that has joined while the world was not calm may still repeat events.
+        let isAwaited = order.raft.followers.contains {
+            contact($0.id.name) != nil && $0.match + 10_000 < order.applied
+        }
+        if isAwaited || now - order.savedAt > Self.checkpointInterval { append(.checkpoint) }
+    }
+
+    mutating func saved(_ snapshot: OrderSnapshot) {
+        // This process may have moved to another order since.
+        guard case .command(let entry)? = order.raft.log[snapshot.index]?.kind, entry.time == snapshot.time else {
+            return
+        }
+        order.keep(snapshot)
+        (order.newBytes, order.savedAt) = (0, now)
+        tell { _ = try? $0.compact(upTo: snapshot.index) }
+    }
+
+    /// Raft repeats its message until it has an answer. The content is large, so it is sent only once.
+    private mutating func sendSnapshot(over link: LinkID) {
+        guard let snapshot = order.snapshot, let position = contacts.firstIndex(where: { $0.id == link }),
+            contacts[position].sentSnapshot < snapshot.index
+        else { return }
+        contacts[position].sentSnapshot = snapshot.index
+        emit(.send(.snapshot(snapshot), over: link))
+    }
+
+    private mutating func loadSnapshot() {
+        guard let snapshot = order.snapshot else { return }
+        (order.members, order.lastMark, order.seed) = (snapshot.members, snapshot.lastMark, snapshot.seed)
+        (order.applied, order.lastTime) = (snapshot.index, max(order.lastTime, snapshot.time))
+        (order.newBytes, order.savedAt) = (0, now)
+        emit(.load(snapshot))
+        guard let member = order.members[own.name], member.hello.start == own.start else { return }
+        outbox.items.removeAll { $0.number <= member.lastNumber }
+        placed(member.hello, mark: member.mark)
+        if member.hasEnded { missed() }
     }
 
     // MARK: Raft
@@ -192,6 +261,7 @@ extension Sharing {
         switch effect {
         case .send(let message, let target):
             if let contact = contact(target.name) {
+                if case .installSnapshot = message { sendSnapshot(over: contact.id) }
                 emit(.send(.raft(message), over: contact.id))
             } else if let member = order.members[target.name] {
                 connect(to: member.hello)
@@ -199,6 +269,8 @@ extension Sharing {
         case .setTimer(let timer, let deadline): order.set(timer, at: deadline)
         case .cancelTimer(let timer): order.set(timer, at: nil)
         case .apply(let range): if case .cutOff = phase {} else { apply(upTo: range.upperBound) }
+        case .restore(let snapshot) where order.applied < snapshot.index:
+            if let mark { returnToOthers(mark) } else { loadSnapshot() }
         // An event of an earlier leadership may be lost.
         case .became(.leader, _): order.isTimeUnderWay = false
         case .leaderChanged(nil): order.leaderlessSince = now

@@ -38,6 +38,7 @@ extension Sharing {
         // An election must not wait for new connections.
         for name in order.voters where name != own.name { order.members[name].map { connect(to: $0.hello) } }
         guard leads else { return }
+        reviewSize()
         // The last leading process may have taken this one for hung.
         if processes[own.name]?.isHung == true { append(.fact(.hung(process: own.name, isOver: true))) }
         for process in order.processes where process.name != own.name {

@@ -8,8 +8,8 @@
 /// clock and no world: the shell passes in what happens (`SharingFact`), and carries out what follows
 /// (`SharingEffect`).
 ///
-/// The files: `+Contacts` (connections, and who moves to whom), `+Order` (adding and applying events), `+Review` (what
-/// is late or lost), `CommonOrder`, `Outbox` and `StoredAnswers` (parts of the state).
+/// The files: `+Contacts` (connections, and who moves to whom), `+Order` (adding, applying and forgetting events),
+/// `+Review` (what is late or lost), `CommonOrder`, `Outbox` and `StoredAnswers` (parts of the state).
 struct Sharing {
     /// How far this process belongs to a shared world.
     enum Phase {
@@ -47,6 +47,8 @@ struct Sharing {
         var hello: PeerHello?
         /// The world that this process has last named as its own.
         var toldWorld: Instant?
+        /// The last event of the snapshot that the other process got since its last greeting.
+        var sentSnapshot: LogIndex = 0
     }
 
     /// This process, as it introduces itself.
@@ -99,6 +101,7 @@ struct Sharing {
         case .hasNewerData: rejoin()
         // Later events come from a world that this process is about to leave.
         case .changedData(let event): if event <= order.applied { answers.lastChange = event }
+        case .saved(let snapshot): saved(snapshot)
         case .storedData:
             answers.stored[own.name] = order.applied
             for contact in contacts where contact.hello != nil { emit(.send(.stored(order.applied), over: contact.id)) }

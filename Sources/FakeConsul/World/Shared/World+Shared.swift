@@ -7,7 +7,7 @@ extension World {
         defer { self.share = share }
         cluster.advance(to: max(time, cluster.now))
         switch event {
-        case .world, .reset, .time: break
+        case .world, .reset, .time, .checkpoint: break
         case .continued: endLeaderships(of: cluster.agents[...])
         case .fact(let fact):
             // Another process may send anything.

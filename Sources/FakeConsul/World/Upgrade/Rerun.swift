@@ -79,6 +79,9 @@ final class Rerun {
         case .joined(let process, var agents):
             for index in agents.indices { agents[index].configuration.release = release }
             return .joined(process: process, agents)
+        case .checkpoint(var saved?):
+            for index in saved.agents.indices { saved.agents[index].record.configuration.release = release }
+            return .checkpoint(saved)
         default: break
         }
         return fact

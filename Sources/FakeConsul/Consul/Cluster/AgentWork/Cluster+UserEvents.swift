@@ -18,6 +18,7 @@ extension Cluster {
         for other in gossipReach(of: agent) {
             let delay = other === agent ? Duration.zero : GossipDelay.message.draw(&random.gossip)
             schedule(.userEvent(carried), to: other, at: now + delay)
+            gossip.eventsArriveBy = max(gossip.eventsArriveBy, now + delay)
         }
         return event
     }

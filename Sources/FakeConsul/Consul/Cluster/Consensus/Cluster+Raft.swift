@@ -188,7 +188,7 @@ extension Cluster {
         later(interval, at: agent) { [unowned self] in if server.raft.wantsSnapshot { compact(agent, server) } }
     }
 
-    private func compact(_ agent: Agent, _ server: Server) {
+    func compact(_ agent: Agent, _ server: Server) {
         guard (try? server.raft.compact(upTo: server.lastApplied)) != nil else { return }
         server.snapshotState = server.store.snapshot
         countSnapshot(of: agent)

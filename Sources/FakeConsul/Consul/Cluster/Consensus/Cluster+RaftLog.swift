@@ -43,13 +43,18 @@ extension Cluster {
         log(level, line, of: agent)
     }
 
+    /// Updates the gauges that depend on a server's role.
+    func noteRole(_ role: RaftRole, of agent: Agent, _ server: Server, at time: Instant) {
+        server.countedRole = role
+        server.leaderGauge.changed(to: role == .leader, at: time)
+        server.expiryGauge.changed(to: role == .leader && agent.configuration.connect.isEnabled, at: time)
+    }
+
     func countRole(_ role: RaftRole, of agent: Agent, _ server: Server) {
         let others = server.raft.membership.latest.servers.compactMap { agentsByServerID[$0.id] }.map { agents[$0] }
             .filter { $0 !== agent && isHeard($0, by: agent) }
         let earlier = server.countedRole
-        server.countedRole = role
-        server.leaderGauge.changed(to: role == .leader, at: now)
-        server.expiryGauge.changed(to: role == .leader && agent.configuration.connect.isEnabled, at: now)
+        noteRole(role, of: agent, server, at: now)
         agent.metrics.set(.leadingOthers, role == .leader && !others.isEmpty, at: now)
         switch role {
         case .leader:

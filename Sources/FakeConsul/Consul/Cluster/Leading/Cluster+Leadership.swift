@@ -63,7 +63,7 @@ extension Cluster {
         established(agent, server)
     }
 
-    private func beginLeadership(of agent: Agent, _ server: Server, since: Instant) {
+    func beginLeadership(of agent: Agent, _ server: Server, since: Instant) {
         server.leadership = Leadership(of: agent, server, in: self, since: since) { leader in
             let autopilot = AutopilotRounds(of: leader)
             let mesh = mesh.duties(leader)

@@ -33,9 +33,9 @@ final class Cluster {
     // MARK: Requests
 
     let rpc: RPCNetwork
-    let journal = Journal()
+    let journal: Journal
     /// The requests that have no answer yet. Changed by `Requests`, and by `DNS`, `Endpoints`, `Instances`,
-    /// `Members`, `Peering`, `Processes` and `World`, which let requests wait for something else.
+    /// `Members`, `Peering`, `Processes`, `Shared` and `World`, which let requests wait for something else.
     var requests = RequestBook()
     /// The blocking queries. Changed by `Requests`. `AgentWork`, `Certificates`, `Consensus` and `Processes` note what
     /// has changed.
@@ -68,9 +68,10 @@ final class Cluster {
 
     private static let traceLength = 10_000
 
-    init(seed: UInt64, startingAt now: Instant, reactions: RaftReactions, mesh: ServiceMesh) {
-        self.reactions = reactions
-        self.mesh = mesh
+    init(
+        seed: UInt64, startingAt now: Instant, reactions: RaftReactions, mesh: ServiceMesh, journal: Journal = Journal()
+    ) {
+        (self.reactions, self.mesh, self.journal) = (reactions, mesh, journal)
         trace = Trace(start: now, keeping: Self.traceLength)
         random = RandomStreams(seed: seed)
         var tokens = random.fork("simulation token")

@@ -45,6 +45,7 @@ final class Leadership {
     }
 
     var sessions: SessionExpiry? { duty() }
+    var tombstones: TombstoneRemoval? { duty() }
     var aclReplicator: ACLReplicator? { duty() }
 
     func duty<Duty: LeaderDuty>() -> Duty? {

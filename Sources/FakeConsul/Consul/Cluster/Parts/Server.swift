@@ -45,7 +45,7 @@ final class Server {
     /// it.
     var raftPeers: (count: Int, since: Instant)?
     /// The index of the last log entry when the process began.
-    private let firstEntry: LogIndex
+    var firstEntry: LogIndex
     /// The number of entries that the process read from its log when it began: the last one, then all that the snapshot
     /// lacks, to look for members, and those once more, to apply them.
     private let entriesReadAtStart: Int

@@ -55,7 +55,7 @@ extension Cluster {
         // With `-dev`, the first election is over before anybody reads metrics.
         let election = logFormat(of: agent) == nil ? nil : server.raft.deadlines[.heartbeatTimeout]
         server.expiryGauge = ExpiryGauge(startedAt: now, election: election.map { $0 - now } ?? .zero)
-        if plan.isRestarted { tell(agent) { $0.standIfAlone() } }
+        if plan.isRestarted, !plan.isResumed { tell(agent) { $0.standIfAlone() } }
     }
 
     /// Marks the data directory of a server whose log is in the older format, and counts how the newer one is opened.
@@ -103,7 +103,8 @@ extension Cluster {
         withLocal(of: agent) { local in
             local.registerDefinitions(of: plan.configuration, at: now)
             local.load(plan.registrations, at: now)
-            local.start(at: now)
+            // A resumed agent gets its memory first, and the central configuration of its proxies.
+            if plan.isResumed { local.restartSync(after: .milliseconds(20), at: now) } else { local.start(at: now) }
         }
     }
 

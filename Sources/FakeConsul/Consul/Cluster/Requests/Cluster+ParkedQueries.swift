@@ -4,7 +4,8 @@
 extension Cluster {
     func join(_ query: ParkedQuery, replyTarget: ReplyTarget, wait: Duration) {
         let (id, member) = (query.id, replyTarget.caller.id)
-        let deadline = machines.schedule(at: now + wait) { [unowned self] in timeOut(id, member: member) }
+        let end = parked.keptDeadlines.removeValue(forKey: member) ?? now + wait
+        let deadline = machines.schedule(at: end) { [unowned self] in timeOut(id, member: member) }
         parked.join(query, replyTarget: replyTarget, deadline: deadline)
         journal.parked(replyTarget.caller.id, now: now)
     }

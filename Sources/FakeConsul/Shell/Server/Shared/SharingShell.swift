@@ -176,6 +176,8 @@ final class SharingShell {
             lastEvent = index
             do { try host.world.apply(event, at: time) } catch { skipped(error.message) }
             host.carryOutEffects()
+        case .save(let snapshot): do { try save(snapshot) } catch { skipped(error.message) }
+        case .load(let snapshot): do { try load(snapshot) } catch { skipped(error.message) }
         case .serve:
             if mode != .repeating { broughtBack = nil }
             host.serve(host.world.processes[core.own.name] ?? [], through: self)
@@ -205,6 +207,26 @@ final class SharingShell {
             host.respond(id, .text(text, .internalServerError))
         case .failWaiting: for waiting in host.http?.unanswered ?? [] { host.respond(waiting.id, Self.noLeader) }
         }
+    }
+
+    private func save(_ snapshot: OrderSnapshot) throws(FormatError) {
+        lastEvent = snapshot.index
+        defer { host.carryOutEffects() }
+        try host.world.apply(.checkpoint, at: snapshot.time)
+        guard let checkpoint = try host.world.takeCheckpoint() else { return }
+        var snapshot = snapshot
+        snapshot.world = host.clock.binaryForm + checkpoint.binaryForm
+        tell(.saved(snapshot))
+    }
+
+    private func load(_ snapshot: OrderSnapshot) throws(FormatError) {
+        var reader = BinaryReader(snapshot.world)
+        let (clock, checkpoint): (VirtualClock, Checkpoint) = (try reader.value(), try reader.value())
+        lastEvent = snapshot.index
+        host.enterWorld(seed: snapshot.seed, at: checkpoint.time)
+        host.clock = clock
+        try host.world.take(.checkpoint(checkpoint))
+        host.carryOutEffects()
     }
 
     private func skipped(_ reason: String) {

@@ -28,7 +28,7 @@
     private(set) var server: Server?
     /// The number of processes that this agent has had. Work that an earlier process started is void.
     private(set) var incarnation = 1
-    private(set) var startedAt: Instant
+    var startedAt: Instant
     private var memory: AgentMemory
 
     /// False for a client agent of a large cluster whose log and metrics nobody has read. See `Cluster.follow`.

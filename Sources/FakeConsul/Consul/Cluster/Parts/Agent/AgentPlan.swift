@@ -9,6 +9,8 @@ struct AgentPlan {
     /// The state that the server's last process stored; nil if nothing is stored (`-dev`, client agents).
     var durable: DurableState?
     var registrations = LocalFiles()
+    /// True if the agent's process only moves to a new cluster that takes the place of its old one.
+    var isResumed = false
 
     /// True if the agent continues from the data of an earlier process.
     var isRestarted: Bool { durable.map { !$0.isEmpty } ?? false || !registrations.isEmpty }

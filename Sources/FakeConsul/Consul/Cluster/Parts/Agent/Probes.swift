@@ -9,7 +9,7 @@ struct Probes {
 
     private var purposes: [ProbeID: Purpose] = [:]
     private var ids: [Purpose: ProbeID] = [:]
-    private var lastNumber: UInt64 = 0
+    var lastNumber: UInt64 = 0
 
     var count: Int { purposes.count }
 

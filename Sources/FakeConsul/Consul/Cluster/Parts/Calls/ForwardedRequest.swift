@@ -62,7 +62,7 @@ extension Operation {
 
 /// The servers of a datacenter, in the order in which an agent outside that group asks them. If the first fails, the
 /// next one takes its place (`consul agent/router/manager.go`).
-struct ServerList: Sendable {
+struct ServerList: Sendable, BinaryRecord {
     /// The numbers of the agents, starting with the one to ask first.
     private(set) var order: [Int] = []
     /// Known servers that cannot be reached. Used only between datacenters, where a lost server stays in the list.
@@ -72,6 +72,8 @@ struct ServerList: Sendable {
 
     /// The minimum time between two shuffles; the maximum is twice that (`ClientRPCMinReuseDuration`).
     static let reuse = Duration.seconds(120)
+
+    mutating func fields(_ io: inout some BinaryFields) { io(&order, &offline, &rebalanceAt) }
 
     /// True if no server is known, reachable or not.
     var isEmpty: Bool { order.isEmpty }

@@ -15,6 +15,8 @@ struct ParkedQueries {
     private var touched: [WatchKey] = []
     /// The servers whose state has changed since the last wake-up.
     private var changedServers: [Int] = []
+    /// The deadlines that callers had before a checkpoint, until they park again.
+    var keptDeadlines: [RequestID: Instant] = [:]
 
     var isEmpty: Bool { queries.isEmpty }
     var memberCount: Int { byMember.keys.count { $0.slot != RequestID.internalSlot } }

@@ -39,6 +39,8 @@ struct RequestBook {
         return lastReport
     }
 
+    var awaitsReports: Bool { !reports.isEmpty }
+
     mutating func reported(_ number: UInt64) -> ((String?) -> Void)? { reports.removeValue(forKey: number) }
 
     mutating func accept(_ id: RequestID) { open.insert(id) }

@@ -15,11 +15,13 @@ struct GossipPools {
     private(set) var wan: GossipPool
     /// The federation of each datacenter, named after one of its datacenters. Empty if all belong together, as in a
     /// simulation of one process.
-    private var federations: [String: String] = [:]
+    var federations: [String: String] = [:]
     /// By agent number.
     var processes: [Int: Process] = [:]
     /// The Lamport time of the next user event, by datacenter. It starts at 1.
     var eventClocks: [String: UInt64] = [:]
+    /// The time by which all user events so far have reached all agents.
+    var eventsArriveBy = Instant(nanoseconds: .min)
     var coordinates = CoordinateCache()
     /// The event at which the pools' time advances next.
     var event: EventID?

@@ -1,0 +1,190 @@
+// SPDX-License-Identifier: MIT
+
+/// A calm world as a value, so that processes can forget the events that led to it.
+///
+/// It has all that decides what happens next, except for caches and for timers whose restart does no harm. Logs,
+/// metrics, the journal and the history decide nothing, so each process keeps its own.
+struct Checkpoint: BinaryRecord {
+    /// A blocking query.
+    struct Query: BinaryRecord {
+        var request: Request?
+        var id = RequestID(slot: 0, serial: 0), agent = 0
+        var deadline = Instant(nanoseconds: 0)
+
+        mutating func fields(_ io: inout some BinaryFields) {
+            io(&request, &id)
+            io(&agent, &deadline)
+        }
+    }
+
+    var seed: UInt64 = 0
+    var time = Instant(nanoseconds: 0), readyAt = Instant(nanoseconds: 0)
+    var agents: [AgentCheckpoint] = []
+    var processes: [String: [Int]] = [:]
+    var federations: [String: String] = [:]
+    var eventClocks: [String: UInt64] = [:]
+    /// The gossip pools by datacenter, and the pool of all servers.
+    var lan: [String: [MemberCheckpoint]] = [:]
+    var wan: [MemberCheckpoint] = []
+    var queries: [Query] = []
+    var lastProbe: UInt64 = 0
+    var lastFault = 0
+
+    mutating func fields(_ io: inout some BinaryFields) {
+        io(&seed, &time, &readyAt)
+        io(&agents)
+        io(&processes, &federations, &eventClocks)
+        io(&lan, &wan, &queries)
+        io(&lastProbe, &lastFault)
+    }
+}
+
+/// An agent with its stored data, and what its process has in memory.
+struct AgentCheckpoint: BinaryRecord {
+    /// A health check with the state of its runner.
+    struct Check: BinaryRecord {
+        var id = "", status = "", output = "", lastOutput = ""
+        var criticalSince, due: Instant?
+        var successes = 0, failures = 0
+
+        mutating func fields(_ io: inout some BinaryFields) {
+            io(&id, &status, &output)
+            io(&lastOutput, &criticalSince, &due)
+            io(&successes, &failures)
+        }
+    }
+
+    var record = AgentRecord()
+    /// Nil if the agent's process has ended.
+    var startedAt: Instant?
+    /// The tokens that were set over the API, in the form of their file.
+    var tokens: [UInt8] = []
+    var keyrings: [KeyringFile: [UInt8]] = [:]
+    var events: [UserEvent] = []
+    var servers = ServerList()
+    var remoteServers: [String: ServerList] = [:]
+    /// The IDs of the configuration's services and checks that no client has replaced or removed.
+    var definedServices: Set<String> = [], definedChecks: Set<String> = []
+    var checks: [Check] = []
+    var reapingAt: Instant?
+
+    // Only servers have the rest, and only leaders its last part.
+    var leader = ""
+    var autopilotStart = Instant(nanoseconds: 0)
+    /// The time since which each healthy server is stable, by its ID.
+    var stableSince: [String: Instant] = [:]
+    var lockDelays: [KVKey: Instant] = [:]
+    var leadsSince: Instant?
+    var sessionEnds: [String: Instant] = [:]
+    var tombstoneEnds: [Instant: LogIndex] = [:]
+
+    mutating func fields(_ io: inout some BinaryFields) {
+        io(&record, &startedAt, &tokens)
+        io(&keyrings, &events)
+        io(&servers, &remoteServers)
+        io(&definedServices, &definedChecks)
+        io(&checks, &reapingAt)
+        io(&leader, &autopilotStart, &stableSince)
+        io(&lockDelays, &leadsSince)
+        io(&sessionEnds, &tombstoneEnds)
+    }
+}
+
+/// A member of a gossip pool.
+struct MemberCheckpoint: BinaryRecord {
+    /// The member's view of one that is not simply alive.
+    struct View: BinaryRecord {
+        var status = Member.Status.alive, next = Member.Status.failed
+        var since = Instant(nanoseconds: 0), suspectedFrom = Instant(nanoseconds: 0)
+        /// The time at which a suspicion ends with the next status; nil if there is none.
+        var due: Instant?
+        var observers = 0
+
+        mutating func fields(_ io: inout some BinaryFields) {
+            io(&status, &since)
+            io(&next, &due)
+            io(&suspectedFrom, &observers)
+        }
+    }
+
+    var circle: Int?
+    var hasLeft = false
+    var views: [Int: View] = [:]
+
+    mutating func fields(_ io: inout some BinaryFields) { io(&circle, &hasLeft, &views) }
+}
+
+extension GossipPool {
+    /// The members by their numbers. Nil while anything but suspicions is under way.
+    var checkpoint: [MemberCheckpoint]? {
+        let deadlines = queue.deadlines
+        var members: [MemberCheckpoint] = []
+        for one in participants {
+            let isSettled = one.condition == .dead || one.knowsCircle && !one.isLeaving && !one.hasLeft
+            guard isSettled, one.entry == nil, !one.isRefused else { return nil }
+            var member = MemberCheckpoint(circle: one.circle, hasLeft: one.hasLeft)
+            for (subject, view) in one.views {
+                var saved = MemberCheckpoint.View(status: view.status, since: view.since)
+                if let step = view.step {
+                    guard case .suspicion(let from, let observers) = step.cause else { return nil }
+                    (saved.next, saved.due) = (step.status, deadlines[step.event])
+                    (saved.suspectedFrom, saved.observers) = (from, observers)
+                }
+                member.views[subject] = saved
+            }
+            members.append(member)
+        }
+        return members
+    }
+
+    /// Gives members that have just started the views that they had. This is no news to them.
+    mutating func resume(_ members: [MemberCheckpoint], at now: Instant) {
+        circles = [:]
+        for member in participants.indices where isKnown(member) {
+            let saved = members.dropFirst(member).first ?? MemberCheckpoint(), circle = saved.circle ?? member
+            forgetAll(of: member)
+            (participants[member].circle, participants[member].hasLeft) = (circle, saved.hasLeft)
+            participants[member].knowsCircle = participants[member].condition == .running
+            circles[circle, default: Circle(members: [], followed: [])].merge(
+                Circle(members: [member], followed: [member]))
+        }
+        for (member, saved) in members.enumerated() where isKnown(member) {
+            for (subject, view) in saved.views.sorted(by: { $0.key < $1.key }) where isKnown(subject) {
+                set(view.status, of: subject, seenBy: member, at: view.since)
+                guard let due = view.due else { continue }
+                let cause = Step.Cause.suspicion(from: view.suspectedFrom, observers: view.observers)
+                schedule(view.next, of: subject, seenBy: member, at: due, because: cause, now: view.since)
+            }
+        }
+        formComponents()
+        _ = takeNews()
+    }
+}
+
+extension Member.Status: BinaryCodable {}
+extension KeyringFile: BinaryCodable {}
+
+extension UserEvent: BinaryRecord {
+    init() { self.init(name: "") }
+
+    mutating func fields(_ io: inout some BinaryFields) {
+        io(&id, &name, &payload)
+        io(&nodeFilter, &serviceFilter, &tagFilter)
+        io(&version, &lamportTime)
+    }
+}
+
+extension Dictionary: BinaryCodable where Key: BinaryCodable, Value: BinaryCodable {
+    /// Equal dictionaries have equal forms.
+    func write(to writer: inout BinaryWriter) {
+        let pairs = map { ($0.binaryForm, $0, $1) }.sorted { $0.0.lexicographicallyPrecedes($1.0) }
+        writer.array(pairs) { $0.values($1.1, $1.2) }
+    }
+
+    init(from reader: inout BinaryReader) throws(FormatError) {
+        let pairs = try reader.array { (reader) throws(FormatError) in
+            (try Key(from: &reader), try Value(from: &reader))
+        }
+        self.init(pairs) { $1 }
+    }
+}

@@ -1,0 +1,187 @@
+// SPDX-License-Identifier: MIT
+
+import TestSupport
+import Testing
+
+@testable import FakeConsul
+
+/// A shared world goes on from a checkpoint, and its clients notice nothing.
+struct CheckpointTests {
+    private static let root = "8d1c2ed6-8a70-4d34-9c2c-1b6c2c1a7f01"
+    private let recorded = RecordedWorld(WorldPlan(agents: [], seed: 3, meetsProcesses: true))
+    private var world: TestWorld { recorded.world }
+
+    /// Starts three servers and two client agents, as if each had a process.
+    private func start(_ settings: String = #""datacenter":"dc1""#) throws {
+        let servers = ["s1", "s2", "s3"].map {
+            (name: $0, settings: #""server":true,"bootstrap_expect":3,"# + settings)
+        }
+        let defined = #""services":[{"name":"kept"},{"name":"removed"},{"name":"replaced","port":1}],"#
+        let agents = servers + [(name: "c1", settings: defined + settings), (name: "c2", settings: settings)]
+        for plan in try WorldPlan.deployed(agents).agents {
+            var process = PeerHello()
+            (process.name, process.datacenter, process.federation) = (plan.name, "dc1", "dc1")
+            let agent = TestWorld(WorldPlan(agents: [plan], seed: 1)).cluster.agents[0]
+            try world.change { try $0.take(.joined(process: process, [AgentRecord(withoutDataOf: agent)])) }
+        }
+        world.advance(by: .seconds(90))
+    }
+
+    @discardableResult private func checkpoint() throws -> Checkpoint {
+        try require(world.change { try $0.takeCheckpoint() })
+    }
+
+    /// Lets time pass, with a checkpoint every few seconds.
+    private func pass(seconds: Int, step: Int = 3) throws {
+        for _ in 0..<seconds / step {
+            try checkpoint()
+            world.advance(by: .seconds(step))
+        }
+    }
+
+    @discardableResult private func ask(_ method: String, _ target: String, _ body: String = "") -> String {
+        world.answer(to: world.submit(method, target, body, at: "c1"), within: .seconds(5))?.response.text ?? "nothing"
+    }
+
+    private func session(_ body: String) -> String {
+        JSONValue.reading(Array(ask("PUT", "/v1/session/create", body).utf8))?.text("ID") ?? ""
+    }
+
+    private func fill() {
+        world.setTarget(address: "127.0.0.9", status: 200)
+        let checks = #"[{"TTL":"1h"},{"HTTP":"http://127.0.0.9/","Interval":"5s"},{"AliasService":"kept"}]"#
+        ask("PUT", "/v1/agent/service/register", #"{"Name":"web","Checks":\#(checks),"Connect":{"SidecarService":{}}}"#)
+        ask("PUT", "/v1/config", #"{"Kind":"service-defaults","Name":"web","Protocol":"http"}"#)
+        ask("PUT", "/v1/agent/check/warn/service:web:1?note=busy")
+        ask("PUT", "/v1/agent/service/maintenance/kept?enable=true")
+        ask("PUT", "/v1/agent/service/deregister/removed")
+        ask("PUT", "/v1/agent/service/register", #"{"Name":"replaced","Port":2}"#)
+        ask("PUT", "/v1/kv/lock?acquire=" + session("{}"))
+        ask("PUT", "/v1/event/fire/deploy", "now")
+        world.advance(by: .seconds(600))
+    }
+
+    @Test func answers_stayTheSame() throws {
+        try start()
+        fill()
+        let targets = [
+            "agent/services", "agent/checks", "agent/members", "event/list", "health/state/any", "session/list",
+            "catalog/node/c1", "catalog/nodes", "kv/?recurse", "status/leader", "connect/ca/roots",
+        ]
+        let before = targets.map { ask("GET", "/v1/" + $0) }
+        let (term, logged) = (world.leader?.server?.raft.term, world["c1"].log.count)
+        let stable = { world.leader?.server.map { world.cluster.autopilotState(of: $0).servers.map(\.stableSince) } }
+        let since = stable()
+        try checkpoint()
+        expectEqual(world["c1"].log.count, logged)
+        try pass(seconds: 30)
+        for (target, answer) in zip(targets, before) { expectEqual(ask("GET", "/v1/" + target), answer, target) }
+        expectEqual(world.leader?.server?.raft.term, term)
+        expectEqual(stable(), since)
+    }
+
+    @Test func blockingQueries_waitOn_andKeepTheirDeadlines() throws {
+        try start()
+        fill()
+        let index = try require(world.leader?.server?.store.appliedIndex)
+        let health = world.submit("GET", "/v1/health/service/web?index=\(index)&wait=32s", at: "c2")
+        let key = world.submit("GET", "/v1/kv/lock?index=\(index)", at: "c2"), begin = world.now
+        world.advance(by: .seconds(1))
+        try pass(seconds: 30)
+        expect(world.isWaiting(health))
+        expect(world.isWaiting(key))
+        ask("PUT", "/v1/kv/lock", "new")
+        expectEqual(world.answer(to: key, within: .seconds(1))?.response.status, .ok)
+        try pass(seconds: 6)
+        expect(try require(world.answers[health]).at - begin <= .milliseconds(34_100))
+    }
+
+    @Test func timers_keepTheirDeadlines() throws {
+        try start()
+        let check = #"{"TTL":"12s","Status":"passing","DeregisterCriticalServiceAfter":"1m"}"#
+        ask("PUT", "/v1/agent/service/register", #"{"Name":"web","Check":\#(check)}"#)
+        let (first, second) = (session(#"{"TTL":"10s","LockDelay":"15s"}"#), session("{}"))
+        ask("PUT", "/v1/kv/lock?acquire=" + first)
+        ask("PUT", "/v1/kv/gone", "x")
+        ask("DELETE", "/v1/kv/gone")
+        let status = { world["c1"].local.state.check("service:web")?.status }
+        try pass(seconds: 9)
+        expectEqual(status(), .passing)
+        try pass(seconds: 9)
+        expectEqual(status(), .critical)
+        expect(ask("GET", "/v1/session/list").contains(first))
+        try pass(seconds: 15)
+        expect(!ask("GET", "/v1/session/list").contains(first))
+        expectEqual(ask("PUT", "/v1/kv/lock?acquire=" + second), "false")
+        try pass(seconds: 3)
+        expectEqual(ask("PUT", "/v1/kv/lock?acquire=" + second), "true")
+        try pass(seconds: 80, step: 10)
+        expectEqual(status(), nil)
+        expectEqual(world.leader?.server?.store.kv.tombstones.isEmpty, false)
+        try pass(seconds: 840, step: 120)
+        expectEqual(world.leader?.server?.store.kv.tombstones.isEmpty, true)
+    }
+
+    @Test func deadAgent_isNoticed_andComesBack() throws {
+        try start()
+        let record = AgentRecord(world["c2"])
+        world.change { $0.ended("c2") }
+        let status = { world.cluster.memberStatus(of: world["c2"], seenBy: world["s1"]) }
+        try pass(seconds: 2, step: 1)
+        expectEqual(status(), .alive)
+        try pass(seconds: 15)
+        expectEqual(status(), .failed)
+        var process = PeerHello()
+        (process.name, process.datacenter, process.federation) = ("c2", "dc1", "dc1")
+        try world.change { try $0.take(.joined(process: process, [record])) }
+        expect(world.wait(.seconds(5)) { status() == .alive })
+    }
+
+    @Test func checkpoint_waits_whileTheWorldIsNotCalm() throws {
+        try start()
+        let isTaken = { try world.change { try $0.takeCheckpoint() } != nil }
+        let fault = try world.inject(.pause("c2"))
+        expect(try !isTaken())
+        world.undo(fault)
+        let leader = try require(world.leader)
+        world.change { $0.ended(leader.name) }
+        expect(try !isTaken())
+        world.advance(by: .seconds(60))
+        expect(try isTaken())
+    }
+
+    @Test func newProcess_goesTheSameWay_andItsRecordingHasNoSecrets() throws {
+        try start(#""acl":{"enabled":true,"default_policy":"deny","tokens":{"initial_management":"\#(Self.root)"}}"#)
+        for name in ["default", "agent"] {
+            ask("PUT", "/v1/agent/token/\(name)?token=\(Self.root)", #"{"Token":"\#(Self.root)"}"#)
+        }
+        fill()
+        _ = world.submit("GET", "/v1/kv/lock?index=1000&wait=20s&token=\(Self.root)", at: "c2")
+        world.advance(by: .seconds(1))
+        let saved = try Checkpoint(binaryForm: checkpoint().binaryForm)
+        let other = RecordedWorld(WorldPlan(agents: [], seed: 9, meetsProcesses: true))
+        other.world.advance(by: saved.time - other.world.now)
+        other.world.setTarget(address: "127.0.0.9", status: 200)
+        try other.world.change { try $0.take(.checkpoint(saved)) }
+        for one in [world, other.world] {
+            expect(one.put("a", "1", at: "c1"))
+            one.change { $0.ended(one.leader?.name ?? "") }
+            one.advance(by: .seconds(60))
+        }
+        expectEqual(other.world.cluster.trace.hash, world.cluster.trace.hash)
+        for bytes in [recorded.bytes, other.bytes] {
+            expect(!String(decoding: bytes, as: UTF8.self).contains(Self.root))
+            let replay = try Replay(Recording(bytes))
+            while try replay.step() {}
+            expectEqual(replay.difference, nil)
+        }
+    }
+
+    @Test func damagedCheckpoint_isRefused() throws {
+        try start()
+        var saved = try checkpoint()
+        saved.agents.removeLast()
+        expect((try? world.world.resume(from: saved)) == nil)
+        expectEqual(world.cluster.agents.count, 5)
+    }
+}
