@@ -308,6 +308,25 @@ def client_agent(servers):
     return client
 
 
+def restart_after_load(servers, client):
+    """A process that starts after many requests gets a checkpoint. A blocking query elsewhere waits on meanwhile."""
+    servers[0].must("PUT", "/v1/kv/watched", "old")
+    index, answers = servers[0].get("/v1/kv/watched")[0]["ModifyIndex"], []
+    watcher = threading.Thread(
+        target=lambda: answers.append(servers[1].ask("GET", "/v1/kv/watched?raw&index=%d" % index, timeout=120)))
+    watcher.start()
+    for _ in range(1000):
+        client.ask("GET", "/v1/kv/watched")
+    client.kill()
+    client.process.wait()
+    client.start()
+    client.must("PUT", "/v1/kv/watched", "new")
+    watcher.join()
+    if answers != [(200, "new")]:
+        raise Failure("a blocking query did not last through a restart after many requests: %s" % answers)
+    wait("the traces are equal after a restart after many requests", lambda: same_trace([*servers, client]))
+
+
 def kill_all(servers, client, writer):
     """Ends all processes at once, and starts them in another order."""
     for process in (*servers, client):
@@ -447,6 +466,7 @@ def run():
     wait("the traces of all servers are equal", lambda: same_trace(servers))
     check_numbers(servers, writer.acknowledged)
     client = client_agent(servers)
+    restart_after_load(servers, client)
     count = len(writer.acknowledged)
     writer = Writer(servers, writer.acknowledged)
     wait("writes before the end of all processes", lambda: (len(writer.acknowledged) > count + 50, writer.errors))

@@ -111,7 +111,7 @@ struct SharingNetworkTests {
     }
 
     /// The process that hangs has heard nothing from the others, either, when it goes on.
-    @Test(arguments: Effort.seeds(10)) func othersAgents_goOn_whenTheLeaderHangs(seed: UInt64) throws {
+    @Test(arguments: Effort.seeds(30)) func othersAgents_goOn_whenTheLeaderHangs(seed: UInt64) throws {
         let network = start("abc", seed: seed)
         network.run(for: .milliseconds(Int64(seed * 10)))
         network.hang(try require(network.processes.firstIndex { $0.core.leads }), for: .milliseconds(700))
@@ -199,7 +199,8 @@ struct SharingNetworkTests {
         let leader = try require(network.processes[3].host?.leader, "seed \(seed): \(network.summary)")
         let number = try require(network.processes.firstIndex { $0.name == leader })
         clients.kill(number)
-        // The last of three servers acknowledges nothing, either. It waits half a second for the others.
+        // The last of three servers acknowledges nothing, either. Its lease, its wait for the others and the
+        // next review take 1.3 s at most.
         let killsTwo = seed % 2 == 0
         if killsTwo { clients.kill((number + 1) % 3) }
         network.run(for: .seconds(4))
@@ -210,7 +211,7 @@ struct SharingNetworkTests {
         expect(clients.acknowledged > 20, "seed \(seed): \(clients.acknowledged)")
         expect(clients.slowest.time < .seconds(5), "seed \(seed): \(clients.slowest)")
         expect(
-            try require(clients.firstError) < (killsTwo ? .seconds(1) : .milliseconds(300)),
+            try require(clients.firstError) < (killsTwo ? .milliseconds(1_300) : .milliseconds(300)),
             "seed \(seed): \(String(describing: clients.firstError))")
     }
 }

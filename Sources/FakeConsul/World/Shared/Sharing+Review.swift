@@ -17,6 +17,8 @@ extension Sharing {
     private static let longestWay = Duration.seconds(10)
 
     mutating func review(_ processes: [String: ProcessState]) {
+        if now - reviewedAt > Self.hangTime { wokeAt = now }
+        reviewedAt = now
         for contact in contacts where contact.hello == nil && now - contact.openedAt > Self.longestWay {
             emit(.close(contact.id))
             lost(contact.id)
@@ -124,7 +126,8 @@ extension Sharing {
                 state.hasServer ? .addVoter(id, address: process.address) : .addNonvoter(id, address: process.address)
             tell { _ = try? $0.changeMembership(hasLeft ? .remove(id) : addition) }
         }
-        if let position = order.raft.position(of: id), isThere, state.isRunning {
+        // After a hang of this process, the others' answers may still wait in their connections.
+        if let position = order.raft.position(of: id), isThere, state.isRunning, now - wokeAt >= Self.reviewInterval {
             let isSilent = now - order.raft.followers[position].lastContact > Self.hangTime
             if isSilent != state.isHung { append(.fact(.hung(process: process.name, isOver: !isSilent))) }
         }

@@ -66,6 +66,8 @@ struct Sharing {
     var now = Instant(nanoseconds: 0)
     /// The virtual time in this process's copy of the world.
     var worldTime = Instant(nanoseconds: 0)
+    /// The time of the last review, and of the last one that came late because this process had hung.
+    var reviewedAt = Instant(nanoseconds: 0), wokeAt = Instant(nanoseconds: 0)
     var effects: [SharingEffect] = []
     /// True if another world may be worth a move, because this process or another one has news of its own.
     var mustCompareWorlds = false
