@@ -86,6 +86,8 @@
       && __has_include("../../Scenarios/Library/quorum-loss.hcl") \
       && __has_include("../../Scenarios/Library/rate-limited.hcl") \
       && __has_include("../../Scenarios/Library/replaced-machine.hcl") \
+      && __has_include("../../Scenarios/Library/rollback.hcl") \
+      && __has_include("../../Scenarios/Library/rollback-without-data.hcl") \
       && __has_include("../../Scenarios/Library/rolling-restart.hcl") \
       && __has_include("../../Scenarios/Library/session-expiry-storm.hcl") \
       && __has_include("../../Scenarios/Library/slow-catalog.hcl") \
@@ -95,6 +97,9 @@
       && __has_include("../../Scenarios/Library/split-brain.hcl") \
       && __has_include("../../Scenarios/Library/thundering-herd.hcl") \
       && __has_include("../../Scenarios/Library/token-revoked.hcl") \
+      && __has_include("../../Scenarios/Library/upgrade.hcl") \
+      && __has_include("../../Scenarios/Library/upgrade-in-a-hurry.hcl") \
+      && __has_include("../../Scenarios/Library/upgrade-leader-first.hcl") \
       && __has_include("../../Scenarios/Situations/peace.hcl") \
       && __has_include("../../Scenarios/Situations/no-leader.hcl") \
       && __has_include("../../Scenarios/Situations/lost-quorum.hcl") \
@@ -238,6 +243,8 @@
     EACH(quorum_loss_hcl, "Library/quorum-loss.hcl") \
     EACH(rate_limited_hcl, "Library/rate-limited.hcl") \
     EACH(replaced_machine_hcl, "Library/replaced-machine.hcl") \
+    EACH(rollback_hcl, "Library/rollback.hcl") \
+    EACH(rollback_without_data_hcl, "Library/rollback-without-data.hcl") \
     EACH(rolling_restart_hcl, "Library/rolling-restart.hcl") \
     EACH(session_expiry_storm_hcl, "Library/session-expiry-storm.hcl") \
     EACH(slow_catalog_hcl, "Library/slow-catalog.hcl") \
@@ -247,6 +254,9 @@
     EACH(split_brain_hcl, "Library/split-brain.hcl") \
     EACH(thundering_herd_hcl, "Library/thundering-herd.hcl") \
     EACH(token_revoked_hcl, "Library/token-revoked.hcl") \
+    EACH(upgrade_hcl, "Library/upgrade.hcl") \
+    EACH(upgrade_in_a_hurry_hcl, "Library/upgrade-in-a-hurry.hcl") \
+    EACH(upgrade_leader_first_hcl, "Library/upgrade-leader-first.hcl") \
     EACH(peace_hcl, "Situations/peace.hcl") \
     EACH(no_leader_hcl, "Situations/no-leader.hcl") \
     EACH(lost_quorum_hcl, "Situations/lost-quorum.hcl") \

@@ -79,6 +79,16 @@ def test_a_deployment_gives_an_instance_a_new_address(consul):
     assert after.process == "running" and after.address != before.address
 
 
+@pytest.mark.fake_consul(servers=3, consul_version="1.16")
+def test_an_upgrade_gives_one_server_another_release(consul):
+    consul.kv["color"] = "blue"
+    consul.faults.upgrade("s2", to="1.22")
+    consul.wait_until(lambda: not consul.faults.active())
+    versions = [agent["consul_version"] for agent in consul.cluster()["agents"]]
+    assert versions == ["1.16.4", "1.22.0", "1.16.4"]
+    assert consul.kv["color"] == b"blue"
+
+
 LOCKED = 'acl { enabled = true, default_policy = "deny", tokens { initial_management = "root" } }'
 
 

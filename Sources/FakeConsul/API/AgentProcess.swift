@@ -191,6 +191,10 @@ package final class AgentProcess {
             loop.schedule(after: .seconds(15)) { [weak self] in self?.end(with: 1) }
             return
         }
+        if !isGraceful, host.terminateInCluster() {
+            loop.schedule(after: .milliseconds(500)) { [weak self] in self?.end(with: 1) }
+            return
+        }
         // Without other processes, there is nobody to tell about the leave.
         if isGraceful { say(.info, "Graceful exit completed") }
         end(with: isGraceful ? 0 : 1)

@@ -146,6 +146,7 @@ final class World {
         case .ended(let process): ended(process)
         case .hung(let process, let isOver): hung(process, isOver: isOver)
         case .leaving(let process): leaves(process)
+        case .terminating(let process): terminates(process)
         case .missed(let location, let client): missed(location, by: client)
         case .checkpoint(nil): try takeCheckpoint()
         case .checkpoint(let saved?):

@@ -144,6 +144,7 @@ struct ClusterPlan {
         var own = common
         if isShaped { own.server.expect(member.servers, isDevMode: common.isDevMode) }
         if isLone { return own }
+        if let release = common.simulation.agentReleases[member.name] { own.run(as: release) }
         own.identity.nodeName = member.nodeName
         own.identity.nodeID = ""
         own.identity.datacenter = member.datacenter

@@ -1,4 +1,4 @@
-about   = "The servers are upgraded in turn. Each gets its vote back before the next one stops, so there is always a quorum."
+about   = "The servers are restarted in turn. Each gets its vote back before the next one stops, so there is always a quorum."
 servers = 3
 clients = 2
 

@@ -100,7 +100,11 @@ final class ActionRunner {
         if case .transferLeadership(let to?) = fault, testbed.agents(for: to).allSatisfy(testbed.isLeader) {
             return done(nil)
         }
-        if case .restart(_, wipingData: true, _) = fault {
+        var losesLogs = if case .restart(_, wipingData: true, _) = fault { true } else { false }
+        if case .upgrade(_, let release, _, _) = fault, !release.has(.writeAheadLog) {
+            losesLogs = (run.scenario.consulVersion ?? .standard).has(.writeAheadLog)
+        }
+        if losesLogs {
             // The servers may have lost their log: terms begin anew, and writes are gone.
             run.registers.forgetAll()
             run.timeline.forgetLeaders()

@@ -119,6 +119,10 @@ extension Subcommand {
                 ] + Array(repeating: "-", count: 6) + [http.isEmpty ? "none: sim listen \(first)" : http + " ..."])
         }
         var lines = Terminal.table(rows)
+        let releases = Dictionary(grouping: cluster.list("agents")) { $0.text("consul_version") }
+        for (release, agents) in releases.sorted(by: { $0.key < $1.key }) where releases.count > 1 {
+            lines.append("Consul \(release): " + agents.map { $0.text("name") }.joined(separator: ", "))
+        }
         let programs = cluster.list("instances"), services = Dictionary(grouping: programs) { $0.text("service") }
         for (service, group) in services.sorted(by: { $0.key < $1.key }) {
             let running = group.count { $0.text("process") == "running" }
@@ -195,11 +199,36 @@ extension Subcommand {
             let body = JSONValue.object(members).json
             // A mistake is told even if no simulation runs.
             _ = try Injection(body: body)
+            if kind == "upgrade", !call.isJSON { return try follow(call.ask("POST", "/sim/v1/faults", body), call) }
             try call.report("POST", "/sim/v1/faults", body: body) { [fault($0)] }
         }
     }
 
-    private static func flagName(_ field: String) -> String { String(field.map { $0 == "_" ? "-" : $0 }) }
+    /// Prints the advice and the steps of an upgrade until it is over. With a paused clock, it would never be.
+    private static func follow(_ answer: HTTPAnswer, _ call: CommandCall) throws {
+        guard var upgrade = JSONValue.reading(answer.body) else { return }
+        let id = upgrade.text("id"), get = { JSONValue.reading(try call.ask("GET", "/sim/v1/" + $0).body) ?? .null }
+        Terminal.print(fault(.object(upgrade.members.filter { $0.name != "waits_for" })))
+        var (notes, obstacle) = (0, "")
+        while true {
+            for note in upgrade.list("notes").dropFirst(notes) { Terminal.print("! " + note.text) }
+            if let new = upgrade["waits_for"]?.text, new != obstacle { Terminal.print("Waiting for " + new) }
+            (notes, obstacle) = (upgrade.list("notes").count, upgrade.text("waits_for"))
+            if try get("clock").text("mode") == "paused" {
+                return Terminal.print(
+                    "The clock is paused: `sim advance` moves the upgrade on, and `sim faults` shows it")
+            }
+            _ = try call.ask("POST", "/sim/v1/clock/sleep", Array(#"{"for":"200ms"}"#.utf8))
+            guard let next = try get("faults").elements.first(where: { $0.text("id") == id }) else { break }
+            upgrade = next
+        }
+        Terminal.print("\(id) is over")
+    }
+
+    /// In scenarios, each step has a `wait` of its own, so that of an upgrade is called `waits`.
+    private static func flagName(_ field: String) -> String {
+        field == "waits" ? "wait" : String(field.map { $0 == "_" ? "-" : $0 })
+    }
 
     private static func value(of argument: Schema.Member, _ call: CommandCall) throws -> JSONValue? {
         if case .list(let group) = argument.schema {
@@ -214,6 +243,7 @@ extension Subcommand {
         let isGroup = if case .list = argument.schema { true } else { false }
         guard argument.isRequired || isGroup else { return ("[SELECTOR]", "\(summary). SELECTOR: \(argument.summary)") }
         if argument.name == "service" { return ("SERVICE COUNT", "\(summary), until there are COUNT.") }
+        if name == "upgrade" { return ("SELECTOR -to RELEASE", CommandHelp(of: "faults of releases").details) }
         let targets = isGroup ? "between groups" : name == "deploy" ? "of instances" : "of agents"
         let help = CommandHelp(of: "faults " + targets)
         let details = help.details.replacing("{summary}", with: summary).replacing("{name}", with: name)

@@ -68,6 +68,8 @@ struct Mutation: Sendable {
         .replacing(#"rpc_rate      = 10"#, in: "rate-limited", with: #"rpc_rate      = 1000"#),
         .replacing(
             #"service = "web" }"#, in: "replaced-machine", with: #"service = "web"  habit = "registers once" }"#),
+        .replacing(#"consul_version = "1.16""#, in: "rollback", with: #"consul_version = "1.21""#),
+        .replacing(#"consul_version = "1.22""#, in: "rollback-without-data", with: #"consul_version = "1.19""#),
         .replacing(#"wait = "20s"  crash = "s2""#, in: "rolling-restart", with: #"wait = "1s"  crash = "s2""#),
         .replacing(
             #"holds = "2m" }"#, in: "session-expiry-storm", with: #"holds = "2m"  habit = "keeps a lost lock" }"#),
@@ -82,5 +84,10 @@ struct Mutation: Sendable {
         .replacing(
             #"token = "22222222-2222-2222-2222-222222222222" }"#, in: "token-revoked",
             with: #"token = "22222222-2222-2222-2222-222222222222"  habit = "no back-off" }"#),
+        .replacing(#"upgrade = "all""#, in: "upgrade", with: #"waits = false  upgrade = "all""#),
+        .replacing("waits = false", in: "upgrade-in-a-hurry", with: "waits = true"),
+        .replacing(
+            #"upgrade = "leader"  to = "1.22"  times = 2  every = "25s""#, in: "upgrade-leader-first",
+            with: #"upgrade = "followers"  to = "1.22""#),
     ]
 }

@@ -155,6 +155,23 @@ class Faults:
         """Starts or removes instances of a service, until there are `count`."""
         return self._inject("scale", service=service, count=count)
 
+    def upgrade(
+        self,
+        selector: str,
+        *,
+        to: str,
+        waits: bool | None = None,
+        down: Duration | None = None,
+        lifetime: Duration | None = None,
+    ) -> Fault:
+        """Starts agents again with another Consul release, one after the other: followers, the leader, client agents.
+
+        Returns at once. The upgrade is among the active faults until it is over, and `undo()` stops it. With
+        `waits=False`, the next agent stops although the one before has no vote yet. Each agent is away for the time
+        `down`: by default 20 s if several servers are upgraded, otherwise 1 s.
+        """
+        return self._inject("upgrade", selector=selector, to=to, waits=waits, down=duration_text(down), lifetime=lifetime)
+
     def deploy(
         self,
         selector: str,

@@ -43,6 +43,12 @@ public enum Fault: Hashable, Sendable {
     case scale(String, to: Int)
     /// Replaces instances of services, as an orchestrator does. Undoing the deployment stops it.
     case deploy(Selector, Deployment = Deployment())
+    /// Ends agents one after the other, and starts them with another release and their data: followers, then the
+    /// leader, then client agents. Undoing the upgrade stops it. See `docs/upgrades.md`.
+    ///
+    /// - `waits`: false to go on as soon as an agent runs again, without waiting until it is a healthy voter.
+    /// - `down`: how long each agent is away. Nil for 20 s if several servers are upgraded, otherwise 1 s.
+    case upgrade(Selector, to: ConsulRelease, waits: Bool = true, down: Duration? = nil)
 
     /// How instances are replaced.
     public struct Deployment: Hashable, Sendable {
@@ -106,7 +112,8 @@ public enum Fault: Hashable, Sendable {
         aim.includesPrograms = canHitInstances
         return switch self {
         case .crash(let agents), .restart(let agents, _, _), .pause(let agents), .resume(let agents),
-            .leave(let agents), .skewClock(let agents, _, _), .gray(let agents, _), .dns(let agents, _):
+            .leave(let agents), .skewClock(let agents, _, _), .gray(let agents, _), .dns(let agents, _),
+            .upgrade(let agents, _, _, _):
             FaultTarget(agents: try aim.agents(agents))
         case .lag(let agents, _), .fillDisk(let agents), .slowDisk(let agents, _):
             FaultTarget(agents: try servers(agents, &aim))
@@ -122,7 +129,7 @@ public enum Fault: Hashable, Sendable {
     /// False if service instances have nothing that the fault could break.
     private var canHitInstances: Bool {
         switch self {
-        case .skewClock, .dns, .lag, .fillDisk, .slowDisk, .transferLeadership: false
+        case .skewClock, .dns, .lag, .fillDisk, .slowDisk, .transferLeadership, .upgrade: false
         default: true
         }
     }
@@ -139,7 +146,7 @@ public enum Fault: Hashable, Sendable {
         case .slowDisk(_, let latency): .onAgents { $0.diskLatency = max($0.diskLatency, latency) }
         case .gray(_, let gray): .onAgents { $0.gray = gray }
         case .dns(_, let trouble): .onAgents { $0.dns = trouble }
-        case .deploy: .onAgents { _ in }
+        case .deploy, .upgrade: .onAgents { _ in }
         case .slow(_, _, let latency, let jitter):
             .onLinks {
                 $0.latency += latency
@@ -214,6 +221,14 @@ extension Fault: Formed {
         Form("leave", "Makes agents leave their cluster gracefully", agents, make: { .leave($0) }) {
             if case .leave(let agents) = $0 { agents } else { nil }
         },
+        Form(
+            "upgrade", "Starts agents again with another Consul release", agents,
+            .spelled("to", as: ConsulRelease.form, "The release, such as 2.0. An older one makes it a rollback."),
+            .flag("waits", else: true, "Wait until each server is a healthy voter again. Default: true."),
+            Field.optional(
+                .duration("down", "How long each agent is away. Default: 20s for each of several servers, else 1s.")),
+            make: { .upgrade($0, to: $1, waits: $2, down: $3) }
+        ) { if case .upgrade(let agents, let to, let waits, let down) = $0 { (agents, to, waits, down) } else { nil } },
     ]
 
     private static let networkForms: [Form<Fault>] = [

@@ -67,7 +67,11 @@ struct FaultTable: Sendable {
     /// The maximum number of active faults. Each one costs time in every lookup.
     static let maxActiveFaults = 1_000
 
-    subscript(id: FaultID) -> ActiveFault? { active.first { $0.id == id } }
+    /// Only active faults can be changed.
+    subscript(id: FaultID) -> ActiveFault? {
+        get { active.first { $0.id == id } }
+        set { if let newValue, let place = active.firstIndex(where: { $0.id == id }) { active[place] = newValue } }
+    }
 
     mutating func takeID() -> FaultID {
         lastNumber += 1
@@ -152,6 +156,9 @@ struct ActiveFault: Sendable {
     /// The links that are cut, slow or lose messages.
     var links: LinkSet?
     var expiry: EventID?
+    /// The progress of an upgrade: see `FaultState`.
+    var waitsFor: String?
+    var notes: [String] = []
 
     var fault: Fault { injection.fault }
 }

@@ -3,7 +3,7 @@
 /// How a server takes part in pre-votes. With them, a server that was cut off does not raise the term, and so does not
 /// unseat the leader when it returns.
 enum PreVote: Sendable {
-    /// It does not know them, and others take that for a yes.
+    /// It does not know them and closes the connection, so nobody who asks can win with its vote.
     case unknown
     /// It answers others, but starts its own elections without asking.
     case answers
@@ -98,7 +98,8 @@ extension RaftNode {
     }
 
     mutating func received(_ request: VoteRequest, from candidate: ServerID) {
-        let isGranted = request.isPreVote && preVote == .unknown || vote(on: request, of: candidate)
+        if request.isPreVote, preVote == .unknown { return }
+        let isGranted = vote(on: request, of: candidate)
         if isGranted, !request.isPreVote { lastContact = now }
         let reply = VoteReply(term: isGranted ? request.term : term, isGranted: isGranted, isPreVote: request.isPreVote)
         effects.append(.send(.voteReply(reply), to: candidate))

@@ -81,6 +81,7 @@ struct ACLSettings: Sendable {
     let tokenTTL, policyTTL, roleTTL: Duration
     let primaryDatacenter: String
     let isPrimary, replicatesTokens: Bool
+    let release: ConsulRelease
 
     init(_ configuration: AgentConfiguration) {
         let acl = configuration.acl
@@ -94,6 +95,7 @@ struct ACLSettings: Sendable {
         roleTTL = acl.roleTTL
         primaryDatacenter = configuration.identity.primaryDatacenter
         isPrimary = configuration.identity.isInPrimaryDatacenter
+        release = configuration.simulation.release
         replicatesTokens = acl.enableTokenReplication
     }
 }

@@ -32,6 +32,7 @@ extension AgentConfiguration {
         if configuration.simulation.isCluster { configuration.useProductionTimings() }
         var definitions = DefinitionReader(report: report)
         try configuration.fill(from: StanzaReader(tree, report: report), inputs.facts, &definitions)
+        try configuration.checkAgentReleases()
         try configuration.validate(inputs.facts, report, definitions.refusals)
         if !report.withoutEffect.isEmpty {
             report.warn(ConfigurationReport.noEffect + report.withoutEffect.joined(separator: ", "))
@@ -48,6 +49,20 @@ extension AgentConfiguration {
         if let release = ConsulRelease(name) { return release }
         let refusal = "simulation.consul_version: must be \(ConsulRelease.form), not \(GoQuote.quote(name))"
         throw FormatError(GoMultiError.text([refusal]))
+    }
+
+    /// Takes another release, with the defaults that depend on it.
+    mutating func run(as release: ConsulRelease) {
+        simulation.release = release
+        guard !settings.table("raft_logstore").has("backend") else { return }
+        raft.logStore.backend = release.has(.logStoreChoice) ? "default" : "boltdb"
+    }
+
+    /// Returns the reason why a release would not start with these settings, or nil if it would.
+    func refusal(by release: ConsulRelease) -> String? {
+        let source = ConfigurationSource(name: "the configuration", format: .json, text: settings.json.json)
+        do throws(FormatError) { _ = try source.read(ConfigurationReport(), release) } catch { return error.message }
+        return nil
     }
 
     /// The defaults of `-dev`.
@@ -92,7 +107,7 @@ extension AgentConfiguration {
         if !isDevMode { leave = Leave(isServer: isServer) }
         server.enableStreaming = isServer
         if isServer { ports.grpcTLS = 8503 }
-        if simulation.release.has(.logStoreChoice) { raft.logStore.backend = "default" }
+        run(as: simulation.release)
         root.read(into: &self)
         nodeChecks = root.tree.records("checks").map { definitions.check($0) }
         services = root.tree.records("services").map { definitions.service($0) }

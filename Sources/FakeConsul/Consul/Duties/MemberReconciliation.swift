@@ -107,7 +107,9 @@ extension RegisterCommand {
     fileprivate static func alive(_ member: AgentIdentity, in store: StateStore) -> RegisterCommand? {
         let existing = store.catalog.node(named: member.nodeName)?.value
         if existing?.address == member.address, serfHealth(of: member, in: store) == .passing,
-            !member.isServer || store.catalog.service("consul", onNode: member.nodeName) != nil
+            !member.isServer
+                || store.catalog.service("consul", onNode: member.nodeName)?.value.service.meta
+                    == consulService(of: member).meta
         {
             return nil
         }

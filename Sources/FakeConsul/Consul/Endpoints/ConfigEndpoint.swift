@@ -62,6 +62,7 @@ enum ConfigEndpoint: Endpoint {
         let isConnectEnabled = call.agent.configuration.connect.isEnabled
         return call.write(.configEntry, ["apply"], in: call.primaryDatacenter) { [entry] (view) throws(ConsulError) in
             var entry = entry
+            _ = try attempt(ConfigKind.named(entry.kind.rawValue, view.store.release))
             let authorizer = try view.authorizer()
             try requireConnect(for: entry.kind, isConnectEnabled)
             try attempt(entry.normalize(view.store.release))

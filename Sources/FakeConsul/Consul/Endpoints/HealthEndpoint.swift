@@ -74,7 +74,9 @@ enum HealthEndpoint: Endpoint {
                 throw .permissionDenied
             }
             let filters = try filters(options, meta, isStreamed: view.isStreamed)
-            if namesGroup { throw .internal("sameness groups are not supported in consul CE") }
+            if namesGroup, view.understands(.samenessGroups) {
+                throw .internal("sameness groups are not supported in consul CE")
+            }
             var found = view.store.instances(which, of: name, ofPeer: peer, tags: tags, watch: &view.watch)
             if view.isStreamed {
                 let catalog = view.store.catalog(ofPeer: peer, watch: &view.watch)

@@ -13,7 +13,8 @@ enum SnapshotEndpoint: Endpoint {
         return .read(Read(options: options, transport: .ownConnection)) { (view) throws(ConsulError) in
             try view.authorizer().require(.write, .snapshot)
             let (bytes, index) = view.cluster.archive(of: view.server)
-            view.cluster.countSnapshot(of: view.agent)
+            // The server keeps the snapshot, too, and starts from it next time.
+            if !view.cluster.compact(view.agent, view.server) { view.cluster.countSnapshot(of: view.agent) }
             return Reply(body: .bytes(bytes, contentType: "application/x-gzip"), index: index)
         }
     }

@@ -34,8 +34,7 @@ extension Metric {
     /// began with that release. Metrics of the Go process are left out, because every Go program has them.
     package static func byPrometheusName(in release: ConsulRelease) -> [String: Metric] {
         var configuration = AgentConfiguration()
-        configuration.simulation.release = release
-        if release.has(.logStoreChoice) { configuration.raft.logStore.backend = "default" }
+        configuration.run(as: release)
         let missing = configuration.missingMetrics + (configuration.logFormat == .wal ? ["raft.boltdb."] : [])
         let filter = MetricsFilter(missing: missing)
         var metrics: [String: Metric] = [:]

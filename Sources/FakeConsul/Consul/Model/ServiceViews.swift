@@ -23,7 +23,7 @@ struct ServiceNode: Filterable, JSONWritable, Sendable {
             json.member("ServiceTaggedAddresses", unlessEmpty: service.taggedAddresses)
             json.member("ServiceWeights", service.weights ?? Weights())
             json.member("ServiceMeta", service.meta ?? [:])
-            json.member("ServicePort", service.defaultPort)
+            json.member("ServicePort", json.has(.namedPorts) ? service.defaultPort : service.port)
             if json.has(.namedPorts) { json.member("ServicePorts", service.ports) }
             json.member("ServiceSocketPath", service.socketPath)
             json.member("ServiceEnableTagOverride", service.enableTagOverride)
@@ -81,7 +81,7 @@ struct CheckServiceNode: PlainGoStruct, Sendable {
     func write(to json: inout JSONWriter) {
         var service = service
         // The results of prepared queries don't show the default port, and their missing checks are null.
-        if !json.showsNil { service.port = service.defaultPort }
+        if !json.showsNil, json.has(.namedPorts) { service.port = service.defaultPort }
         json.object { json in
             json.member("Node", node)
             json.key("Service")

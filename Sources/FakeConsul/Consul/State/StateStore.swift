@@ -30,7 +30,7 @@
         precondition(index > tables.appliedIndex, "entry \(index) applied after \(tables.appliedIndex)")
         tables.appliedIndex = index
         tables.entryTime = time
-        switch command {
+        switch command.known(to: release) {
         case .kv(let verb, let pair): return apply(verb, pair, index: index)
         case .session(let change): return apply(change, index: index)
         case .transaction(let operations): return .transaction(transact(operations, index: index))
@@ -95,6 +95,7 @@
     func restore(_ snapshot: StateSnapshot) {
         isOriginal = false
         tables = snapshot
+        tables.cut(to: release)
         touched.removeAll()
         healthCache.forgetAll()
         authorizers.forgetAll()

@@ -133,7 +133,7 @@ enum ExportedServicesEndpoint: Endpoint {
     ]
 
     private static func exported(_ call: Call) throws(ConsulError) -> Operation {
-        try read(call) { view in
+        try read(call, since: .exportedServices) { view in
             let exports = view.store.exportedServices(watch: &view.watch)
             let services = exports.value.pairs.map { service, peers in
                 ["Service": service, "Consumers": ["Peers": peers] as JSONMembers] as JSONMembers
@@ -143,7 +143,7 @@ enum ExportedServicesEndpoint: Endpoint {
     }
 
     private static func imported(_ call: Call) throws(ConsulError) -> Operation {
-        try read(call) { view in
+        try read(call, since: .importedServices) { view in
             let imports = view.store.importedServices(watch: &view.watch)
             let services = imports.value.pairs.flatMap { service, peers in
                 peers.map { ["Service": service, "SourcePeer": $0] as JSONMembers }
@@ -153,11 +153,11 @@ enum ExportedServicesEndpoint: Endpoint {
     }
 
     /// Ignores `?dc`, and answers in spite of invalid parameters.
-    private static func read(_ call: Call, _ run: @escaping Read.Run) throws(ConsulError) -> Operation {
+    private static func read(_ call: Call, since: Change, _ run: @escaping Read.Run) throws(ConsulError) -> Operation {
         try call.refusePartitions()
         var (options, refusal) = call.optionsAndError()
         options.datacenter = call.agent.identity.datacenter
-        return .read(Read(options: options, transport: .grpc)) { [refusal] (view) throws(ConsulError) in
+        return .read(Read(options: options, transport: .grpc, since: since)) { [refusal] (view) throws(ConsulError) in
             try view.authorizer().require(.read, .mesh)
             return try run(&view).after(refusal)
         }

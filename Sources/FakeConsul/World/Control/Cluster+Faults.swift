@@ -45,13 +45,15 @@ extension Cluster {
             throw FaultRefusal(
                 "scale: instances cannot live in several processes: start one with more agents, such as -sim-clients 2")
         }
+        if case .upgrade(_, let release, _, _) = injection.fault { try checkUpgrade(of: target.agents, to: release) }
         random.faults = aim.stream
         let fault = ActiveFault(
             id: faults.takeID(), injection: injection, since: now, until: injection.lifetime.map { now + $0 },
             agents: target.agents, links: target.links)
         note(.fault(fault, isOver: false))
-        let state = self.state(of: fault)
+        var state = self.state(of: fault)
         apply(fault)
+        (state.waitsFor, state.notes) = (faults[fault.id]?.waitsFor, faults[fault.id]?.notes ?? [])
         return state
     }
 
@@ -76,7 +78,8 @@ extension Cluster {
 
     func state(of fault: ActiveFault) -> FaultState {
         var state = FaultState(
-            id: fault.id, fault: fault.fault, since: fault.since, until: fault.until, agents: fault.agents.map(name))
+            id: fault.id, fault: fault.fault, since: fault.since, until: fault.until, agents: fault.agents.map(name),
+            waitsFor: fault.waitsFor, notes: fault.notes)
         if case .deploy = fault.fault, faults[fault.id] != nil {
             state.waitsFor = fault.agents.lazy.compactMap { [self] in instances[$0]?.obstacle }.first
         }
@@ -125,6 +128,9 @@ extension Cluster {
                 topologyChanged()
             }
             applyFaults(fault.agents, before: before)
+            if case .upgrade(_, let release, let waits, let down) = fault.fault {
+                RollingUpgrade(fault, to: release, waits: waits, down: down, in: self).begin()
+            }
             if case .deploy(_, let plan) = fault.fault {
                 deploy(fault.agents, as: plan) { [unowned self] in
                     faults[fault.id] != nil
@@ -135,6 +141,12 @@ extension Cluster {
                 }
             }
         }
+    }
+
+    /// Starts a dead agent, which ends the faults that have stopped it.
+    func start(afterFaults agent: Agent) {
+        release(agent.number, from: { $0.endsProcesses || $0.freezes }, restarting: false)
+        restart(agent)
     }
 
     /// Removes an agent from faults that stop its process.
@@ -248,6 +260,21 @@ extension Cluster {
                 throw FaultRefusal("\(name(of: number)) cannot leave: it is paused")
             default: break
             }
+        }
+    }
+
+    private func checkUpgrade(of numbers: [Int], to release: ConsulRelease) throws(FaultRefusal) {
+        guard let first = numbers.first(where: { agents[$0].identity.release != release }) else {
+            throw FaultRefusal(
+                "to: \(roster.names(of: numbers)) \(numbers.count == 1 ? "has" : "have") \(release) already")
+        }
+        if let refusal = agents[first].configuration.refusal(by: release) {
+            throw FaultRefusal("to: Consul \(release) would not start: \(refusal)")
+        }
+        let chosen = Set(numbers)
+        if let other = faults.active.first(where: { $0.fault.kind == "upgrade" && !chosen.isDisjoint(with: $0.agents) })
+        {
+            throw FaultRefusal("the upgrade \(other.id) of these agents is not over: wait for it, or undo it")
         }
     }
 

@@ -42,6 +42,8 @@ public struct AgentState: Hashable, Sendable, JSONConvertible, JSONWritable {
     public var isLeader: Bool
     /// The state of the agent's process.
     public var process: MachineCondition
+    /// The Consul release that the agent behaves as.
+    public var consulVersion: ConsulRelease
     /// The first address of the agent's HTTP API.
     public var http: String
     /// The state of Raft; nil for client agents and dead servers.
@@ -54,7 +56,8 @@ public struct AgentState: Hashable, Sendable, JSONConvertible, JSONWritable {
         .object(
             merging: [
                 "name": name, "node": node, "datacenter": datacenter, "role": isServer ? "server" : "client",
-                "leader": isLeader, "process": process.rawValue, "http": http,
+                "leader": isLeader, "process": process.rawValue, "consul_version": consulVersion.description,
+                "http": http,
             ], raft.map { ["raft": $0] } ?? [:], ["members": members])
     }
 }
@@ -165,8 +168,10 @@ public struct FaultState: Hashable, Sendable, JSONConvertible, JSONWritable {
     public var until: Instant?
     /// The names of the affected agents.
     public var agents: [String]
-    /// The reason for which a deployment waits, such as `web-2, whose check service:web-2 is critical`; nil if none.
+    /// What a deployment or an upgrade waits for, such as `web-2, whose check service:web-2 is critical`.
     public var waitsFor: String?
+    /// The warnings and advice of an upgrade so far, oldest first.
+    public var notes: [String] = []
 
     var document: JSONValue {
         let injection = Injection(fault, lifetime: until.map { $0 - since }).json.members
@@ -174,7 +179,7 @@ public struct FaultState: Hashable, Sendable, JSONConvertible, JSONWritable {
         let wait: JSONMembers = waitsFor.map { ["waits_for": $0] } ?? [:]
         return .object(
             [("id", .string(id.description))] + injection + times.document.members + [("agents", agents.document)]
-                + wait.document.members)
+                + wait.document.members + (notes.isEmpty ? [] : [("notes", notes.document)]))
     }
 }
 
@@ -246,7 +251,8 @@ extension Cluster {
         return AgentState(
             name: agent.name, node: agent.identity.nodeName, datacenter: agent.identity.datacenter,
             isServer: agent.identity.isServer, isLeader: isLeader, process: links[agent.machine],
-            http: agent.identity.httpAddress, raft: isRunning ? agent.server.map(raftState) : nil,
+            consulVersion: agent.identity.release, http: agent.identity.httpAddress,
+            raft: isRunning ? agent.server.map(raftState) : nil,
             members: !isRunning || agents.count > Self.mostListed
                 ? [] : members(seenBy: agent).map { MemberState(name: $0.name, status: $0.status.state) })
     }

@@ -28,6 +28,8 @@ indirect enum Fact {
     case hung(process: String, isOver: Bool)
     /// A process wants to end. Its agents leave first.
     case leaving(process: String)
+    /// A process wants to end without a leave. Its agents answer their blocking queries first.
+    case terminating(process: String)
     /// A shared world goes on from a checkpoint: from this one, or for nil from one that it takes now if it is calm.
     case checkpoint(Checkpoint?)
     /// Somebody has called an instance's address, and nobody has answered.
@@ -82,6 +84,7 @@ extension Fact: BinaryCodable {
         case .hung(let process, let isOver): writer.choice(20, process, isOver)
         case .missed(let location, let client): writer.choice(21, location, client)
         case .checkpoint(let saved): writer.choice(22, saved)
+        case .terminating(let process): writer.choice(23, process)
         }
     }
 
@@ -120,6 +123,7 @@ extension Fact: BinaryCodable {
         case 20: self = .hung(process: try reader.value(), isOver: try reader.value())
         case 21: self = .missed(try reader.value(), client: try reader.value())
         case 22: self = .checkpoint(try reader.value())
+        case 23: self = .terminating(process: try reader.value())
         case let kind: throw reader.broken("unknown kind \(kind) of fact")
         }
     }

@@ -29,7 +29,7 @@ struct TokenMask {
         case .joined(let process, let agents): .joined(process: process, agents.map { masked($0) })
         case .checkpoint(let saved): .checkpoint(saved.map { masked($0) })
         case .dns, .resolverAnswer, .probe, .command, .relay, .hangUp, .reported, .heartbeats, .file, .ended, .hung,
-            .leaving, .missed, .effects, .end:
+            .leaving, .terminating, .missed, .effects, .end:
             fact
         }
     }

@@ -87,7 +87,7 @@ struct ConfigurationRecord: BinaryRecord {
         do throws(FormatError) {
             var configuration = try AgentConfiguration.load(inputs).configuration
             configuration.tls.certificateEnd = certificateEnd
-            if let release { configuration.simulation.release = release }
+            if let release { configuration.run(as: release) }
             return configuration
         } catch { throw FormatError("its configuration is invalid: \(error.message)") }
     }

@@ -55,6 +55,8 @@ struct AgentCheckpoint: BinaryRecord {
     }
 
     var record = AgentRecord()
+    /// The agent's release, which `sim upgrade` may have changed.
+    var release = ""
     /// Nil if the agent's process has ended.
     var startedAt: Instant?
     /// The tokens that were set over the API, in the form of their file.
@@ -80,7 +82,7 @@ struct AgentCheckpoint: BinaryRecord {
 
     mutating func fields(_ io: inout some BinaryFields) {
         io(&record, &startedAt, &tokens)
-        io(&keyrings, &events)
+        io(&release, &keyrings, &events)
         io(&servers, &remoteServers)
         io(&definedServices, &definedChecks)
         io(&checks, &reapingAt)

@@ -95,13 +95,16 @@ extension Cluster {
     }
 
     fileprivate func checkpoint(of agent: Agent, _ deadlines: [EventID: Instant]) -> AgentCheckpoint {
-        guard links[agent.machine] == .running else { return AgentCheckpoint(record: AgentRecord(agent)) }
+        let release = agent.identity.release.description
+        guard links[agent.machine] == .running else {
+            return AgentCheckpoint(record: AgentRecord(agent), release: release)
+        }
         // Otherwise, everybody would have to apply the log again.
         if let server = agent.server { compact(agent, server) }
         let state = agent.local.state,
             due = { (timer: LocalTimer) in agent.localTimers[timer].flatMap { deadlines[$0] } }
         var saved = AgentCheckpoint(
-            record: AgentRecord(agent), startedAt: agent.startedAt, tokens: agent.tokens.file,
+            record: AgentRecord(agent), release: release, startedAt: agent.startedAt, tokens: agent.tokens.file,
             keyrings: agent.keyrings.mapValues(\.file), events: agent.events.entries(), servers: agent.servers,
             remoteServers: agent.remoteServers, reapingAt: due(.reap))
         for (id, entry) in state.services.pairs where entry.isLocallyDefined && !entry.isDeleted {
@@ -140,7 +143,9 @@ extension Cluster {
         (probes.lastNumber, faults.lastNumber) = (saved.lastProbe, saved.lastFault)
         (gossip.federations, gossip.eventClocks) = (saved.federations, saved.eventClocks)
         for agent in saved.agents {
-            var plan = try agent.record.plan()
+            var record = agent.record
+            record.configuration.release = record.configuration.release ?? ConsulRelease(agent.release)
+            var plan = try record.plan()
             (plan.registrations, plan.isResumed) = (LocalFiles(), true)
             plan.registrations[.data] = agent.record.data.files[.data]
             start(plan)

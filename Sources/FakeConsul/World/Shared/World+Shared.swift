@@ -34,11 +34,15 @@ extension World {
             let plan = try record.plan()
             let known = cluster.agents.first { $0.identity.isSameNode(as: plan.identity) }
             if let known {
+                // Such a process has no log, but it is still the same server.
+                let isRolledBack =
+                    known.identity.nodeID == plan.identity.nodeID && known.disk.file(LogFormat.mark) == nil
+                    && plan.registrations.file(LogFormat.mark) != nil
                 cluster.crash(known)
                 known.server?.takeNewerData(of: plan, since: readyAt)
                 known.configuration = plan.configuration
                 known.identity = plan.identity
-                cluster.restart(known, wipingData: !plan.isRestarted)
+                cluster.restart(known, wipingData: !plan.isRestarted && !isRolledBack)
             } else {
                 cluster.start(plan)
             }
@@ -80,6 +84,15 @@ extension World {
         if divert(.leaving(process: process)) { return }
         for number in processes[process] ?? [] {
             cluster.leave(cluster.agents[number]) { [cluster] in cluster.effects.append(.stop(agent: number)) }
+        }
+    }
+
+    func terminates(_ process: String) {
+        if divert(.terminating(process: process)) { return }
+        for number in processes[process] ?? [] {
+            cluster.terminate(cluster.agents[number]) { [cluster] in
+                cluster.effects.append(.stop(agent: number, status: 1))
+            }
         }
     }
 

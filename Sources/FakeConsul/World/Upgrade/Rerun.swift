@@ -10,7 +10,8 @@ final class Rerun {
     private struct OpenRequest { let number, agent: Int }
 
     private let replay: Replay
-    private let release: ConsulRelease
+    /// The release of the agents that get the requests, and that of the servers' state behind them.
+    private let release, servers: ConsulRelease
     /// The run to compare with; nil if this is the recorded one.
     private let model: Rerun?
     /// The requests to agents, as the clients of this run sent them; nil for DNS.
@@ -35,16 +36,18 @@ final class Rerun {
     ///
     /// - Parameters:
     ///   - release: the release of all agents.
+    ///   - agents: another release for the agents, as far as they get requests. They stay servers of the first one.
     ///   - model: the run to follow; nil to play the recording as it is.
     ///   - wanted: stop when these requests are answered; nil for all.
     /// - Throws: `SettingError` if the recording is damaged.
     init(
-        _ recording: Recording, as release: ConsulRelease, following model: Rerun? = nil, until wanted: Set<Int>? = nil
+        _ recording: Recording, as release: ConsulRelease, agents: ConsulRelease? = nil, following model: Rerun? = nil,
+        until wanted: Set<Int>? = nil
     ) throws(SettingError) {
         var recording = recording
-        recording.origin.configuration.release = release
+        (self.release, servers) = (agents ?? release, release)
+        recording.origin.configuration.release = self.release
         replay = try Replay(recording)
-        self.release = release
         self.model = model
         replay.prepare = { [unowned self] in prepare($0) }
         replay.onEffect = { [unowned self] in note($0) }
@@ -61,6 +64,8 @@ final class Rerun {
     // MARK: Clients
 
     private func prepare(_ fact: Fact) -> Fact {
+        // A server may have restarted.
+        if servers != release { for agent in cluster.serverAgents { agent.server?.store.release = servers } }
         switch fact {
         case .request(let request, let id, let agent?):
             waitForAnswers(beforeRequest: answers.count)
@@ -148,22 +153,22 @@ final class Rerun {
     /// Carries out a refused write as the model's release would. Wire rules don't see it again.
     private func force(_ item: OpenRequest) {
         guard let request = requests[item.number], let model else { return }
-        cluster.behave(as: model.release)
+        cluster.behave(as: model.release, servers: model.servers)
         open[Self.forcedID] = item
         replay.world.ask(request, id: Self.forcedID, at: item.agent)
         cluster.settle()
         wait { open[Self.forcedID] == nil }
         open[Self.forcedID] = nil
-        cluster.behave(as: release)
+        cluster.behave(as: release, servers: servers)
     }
 }
 
 extension Cluster {
     /// Makes all agents behave as another release from now on.
-    fileprivate func behave(as release: ConsulRelease) {
+    fileprivate func behave(as release: ConsulRelease, servers: ConsulRelease) {
         for agent in agents {
             agent.identity.release = release
-            agent.server?.store.release = release
+            agent.server?.store.release = servers
         }
         forgetBodies()
     }

@@ -22,6 +22,10 @@ package struct UpgradeReport {
     }
 
     package let from, to: ConsulRelease
+    /// The release of the agents that get the requests, if only the leader changes its own.
+    private let agents: ConsulRelease?
+    /// The same comparison for agents of each release, while the leader has the other one.
+    private(set) var mixed: [UpgradeReport] = []
     let requestCount: Int
     /// The harmful ones first.
     private(set) var findings: [Finding] = []
@@ -34,13 +38,24 @@ package struct UpgradeReport {
     /// - Parameter from: the release before the upgrade; nil for the recorded one.
     /// - Throws: `SettingError` if the recording is damaged.
     package init(_ recording: Recording, from: ConsulRelease? = nil, to: ConsulRelease) throws(SettingError) {
-        let release = try recording.release()
-        self.from = from ?? release
-        self.to = to
-        var before = try Rerun(recording, as: release)
-        if self.from != release { before = try Rerun(recording, as: self.from, following: before) }
-        requestCount = before.answers.count
-        let after = try Rerun(recording, as: to, following: before)
+        let release = try recording.release(), from = from ?? release, recorded = try Rerun(recording, as: release)
+        func run(as other: ConsulRelease) throws(SettingError) -> Rerun {
+            other == release ? recorded : try Rerun(recording, as: other, following: recorded)
+        }
+        let before = try run(as: from)
+        try self.init(recording, before, from: from, to: to, agents: nil)
+        mixed = [
+            try UpgradeReport(recording, run(as: to), from: to, to: from, agents: to),
+            try UpgradeReport(recording, before, from: from, to: to, agents: from),
+        ]
+        for place in mixed.indices { mixed[place].findings.removeAll { $0.difference.kind == .added } }
+    }
+
+    private init(
+        _ recording: Recording, _ before: Rerun, from: ConsulRelease, to: ConsulRelease, agents: ConsulRelease?
+    ) throws(SettingError) {
+        (self.from, self.to, self.agents, requestCount) = (from, to, agents, before.answers.count)
+        let after = try Rerun(recording, as: to, agents: agents, following: before)
         findings = Comparison(recording).findings(before, after)
         try explain(recording, before)
         findings.sort { a, b in
@@ -80,7 +95,8 @@ package struct UpgradeReport {
     {
         if findings.isEmpty { return [] }
         let release = left.reduce(to) { $0.toggling($1) }
-        let run = try Rerun(recording, as: release, following: before, until: Set(findings.map(\.first)))
+        let run = try Rerun(
+            recording, as: release, agents: agents, following: before, until: Set(findings.map(\.first)))
         return findings.map { run.differences(from: before, at: $0.first)[$0.difference] != nil }
     }
 
@@ -166,10 +182,17 @@ private struct Comparison {
 extension UpgradeReport: CustomStringConvertible {
     /// The findings, each above the sentence that explains it.
     package var description: String {
-        if findings.isEmpty { return "Consul \(to) answers all \(requestCount) requests as \(from) does." }
         var parts = isHarmful ? [] : ["Consul \(to) breaks nothing."]
-        for (title, isHarmful) in [("Consul \(to) breaks", true), ("Harmless differences", false)] {
-            var rest = findings.filter { $0.isHarmful == isHarmful }
+        if findings.isEmpty { parts = ["Consul \(to) answers all \(requestCount) requests as \(from) does."] }
+        let sections =
+            [
+                ("Consul \(to) breaks", findings.filter(\.isHarmful)),
+                ("Harmless differences", findings.filter { !$0.isHarmful }),
+            ]
+            + mixed.map {
+                ("During the upgrade, at an agent with \($0.from) while the leader has \($0.to)", $0.findings)
+            }
+        for (title, var rest) in sections {
             if !rest.isEmpty { parts.append("\(title):") }
             while let first = rest.first {
                 var lines = rest.filter { $0.change == first.change }.map(\.text)
@@ -189,6 +212,15 @@ extension UpgradeReport: CustomStringConvertible {
             json.member("requests", requestCount)
             json.member("harmful", isHarmful)
             json.array("findings") { json in for finding in findings { finding.write(to: &json) } }
+            json.array("mixed") { json in
+                for report in mixed {
+                    json.object { json in
+                        json.member("agent", report.from.description)
+                        json.member("leader", report.to.description)
+                        json.array("findings") { json in for finding in report.findings { finding.write(to: &json) } }
+                    }
+                }
+            }
         }
         return String(decoding: json.bytes, as: UTF8.self)
     }

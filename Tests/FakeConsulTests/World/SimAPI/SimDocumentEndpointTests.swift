@@ -219,7 +219,9 @@ private enum FaultSchemas {
         ] + fields + [
             .init("since", .time), .init("until", .time, optional: true, "When the fault ends by itself."),
             .init("agents", .list(.text()), "The names of the affected agents."),
-            .init("waits_for", .text(), optional: true, "What a deployment waits for."),
+            .init("waits_for", .text(), optional: true, "What a deployment or an upgrade waits for."),
+            .init(
+                "notes", .list(.text()), optional: true, "The warnings and advice of an upgrade so far, oldest first."),
         ])
 
     private static let lifetime = Schema.Member(

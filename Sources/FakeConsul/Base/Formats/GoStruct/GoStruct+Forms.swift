@@ -198,6 +198,36 @@ private struct GoTypeList: FieldVisitor {
     }
 }
 
+// MARK: Older releases
+
+extension GoStruct {
+    @discardableResult mutating func cut(to release: ConsulRelease) -> Bool {
+        var cutter = FieldCutter(release: release), copy = self
+        copy.members(&cutter)
+        // Otherwise the value keeps sharing its lists with others.
+        if cutter.hasCut { self = copy }
+        return cutter.hasCut
+    }
+}
+
+private struct FieldCutter: FieldVisitor {
+    let release: ConsulRelease
+    var hasCut = false
+    var knowsNext = true
+
+    mutating func has(_ change: Change) -> Bool {
+        knowsNext = release.has(change)
+        return true
+    }
+
+    mutating func visit<Value: GoValue>(
+        _ name: StaticString, _ value: inout Value, _ traits: FieldTraits, type: StaticString?
+    ) {
+        if knowsNext ? value.cut(to: release) : !value.isOmitted { hasCut = true }
+        if !knowsNext { (value, knowsNext) = (.zeroValue, true) }
+    }
+}
+
 // MARK: Hashes
 
 extension GoStruct {

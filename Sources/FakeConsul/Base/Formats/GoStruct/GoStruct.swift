@@ -90,6 +90,9 @@ protocol GoValue: BinaryCodable, JSONWritable {
     /// Writes the value of a field, without a copy if it is a large struct. Doesn't change it.
     mutating func writeInPlace(to json: inout JSONWriter)
 
+    /// Sets the fields that a release doesn't know to zero, however deep they are. Returns true if any had a value.
+    @discardableResult mutating func cut(to release: ConsulRelease) -> Bool
+
     /// Reads a field. Returns nil if it is absent or null.
     static func read(_ name: String, or alias: String?, type: String?, from object: inout JSONObjectReader) -> Self?
 }

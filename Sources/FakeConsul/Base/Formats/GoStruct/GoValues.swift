@@ -6,6 +6,15 @@ extension GoValue {
 
     @inline(__always) mutating func writeInPlace(to json: inout JSONWriter) { write(to: &json) }
 
+    @discardableResult mutating func cut(to release: ConsulRelease) -> Bool { false }
+
+    /// Returns the value as a release reads it.
+    func known(to release: ConsulRelease) -> Self {
+        var value = self
+        value.cut(to: release)
+        return value
+    }
+
     static func read(_ name: String, type: String? = nil, from object: inout JSONObjectReader) -> Self? {
         read(name, or: nil, type: type, from: &object)
     }
@@ -145,6 +154,8 @@ extension Optional: GoValue where Wrapped: GoValue {
     var structureHash: StructureHash { self?.structureHash ?? Wrapped.nilHash }
     var filterValue: FilterValue? { self?.filterValue }
 
+    @discardableResult mutating func cut(to release: ConsulRelease) -> Bool { self?.cut(to: release) ?? false }
+
     static func read(_ name: String, or alias: String?, type: String?, from object: inout JSONObjectReader) -> Self? {
         Wrapped.read(name, or: alias, type: type, from: &object).map { $0 }
     }
@@ -157,6 +168,10 @@ extension Array: GoValue where Element: GoElement {
     var isOmitted: Bool { isEmpty }
     var filterValue: FilterValue? { .list(compactMap(\.filterValue)) }
     var structureHash: StructureHash { .list(map(\.structureHash)) }
+
+    @discardableResult mutating func cut(to release: ConsulRelease) -> Bool {
+        indices.count { self[$0].cut(to: release) } > 0
+    }
 
     static func read(_ name: String, or alias: String?, type: String?, from object: inout JSONObjectReader) -> Self? {
         object.elements(name, type ?? typeName) { Element.decode($1, of: name, at: $2, in: &$0) }

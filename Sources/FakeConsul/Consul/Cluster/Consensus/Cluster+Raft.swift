@@ -182,17 +182,19 @@ extension Cluster {
     /// Takes a snapshot when the server next looks at its log (`raft_snapshot_interval`).
     private func planSnapshot(_ agent: Agent, _ server: Server) {
         let interval = server.raft.timings.snapshotInterval
-        if interval == .zero || server.raft.needsSnapshot { return compact(agent, server) }
+        if interval == .zero || server.raft.needsSnapshot { return _ = compact(agent, server) }
         if let due = server.snapshotAt, due >= now { return }
         server.snapshotAt = now + interval
         later(interval, at: agent) { [unowned self] in if server.raft.wantsSnapshot { compact(agent, server) } }
     }
 
-    func compact(_ agent: Agent, _ server: Server) {
-        guard (try? server.raft.compact(upTo: server.lastApplied)) != nil else { return }
+    /// Takes a snapshot, and shortens the log. Returns false if there is nothing new.
+    @discardableResult func compact(_ agent: Agent, _ server: Server) -> Bool {
+        guard (try? server.raft.compact(upTo: server.lastApplied)) != nil else { return false }
         server.snapshotState = server.store.snapshot
         countSnapshot(of: agent)
         for effect in server.raft.effects.takeAll() { keep(effect, of: agent, server) }
+        return true
     }
 }
 
@@ -265,7 +267,7 @@ extension Cluster {
         }
     }
 
-    private func keep(_ record: DurableRecord, of agent: Agent) {
+    func keep(_ record: DurableRecord, of agent: Agent) {
         effects.append(.keep(agent: agent.number, .append(record.binaryForm)))
     }
 

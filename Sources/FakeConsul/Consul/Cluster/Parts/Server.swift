@@ -19,6 +19,8 @@ final class Server {
     var lastApplied: LogIndex = 0
     /// Committed entries that the server has not applied yet, because it lags.
     var backlog = Backlog()
+    /// The time until which a restarted server has heard from the leader, but has not applied its log again.
+    var replayEnd = Instant(nanoseconds: .min)
     var disk = DiskQueue()
     var transfers: [(RaftError?) -> Void] = []
 

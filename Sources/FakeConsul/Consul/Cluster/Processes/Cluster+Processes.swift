@@ -13,6 +13,17 @@ extension Cluster {
         topologyChanged()
     }
 
+    /// Ends an agent's process like SIGTERM without a leave. `proceed` is called just before.
+    func terminate(_ agent: Agent, then proceed: @escaping () -> Void = {}) {
+        guard links[agent.machine] == .running else { return crash(agent) }
+        endQueries(of: agent)
+        // The answers need some time to leave.
+        later(.milliseconds(2), at: agent) { [unowned self] in
+            proceed()
+            crash(agent)
+        }
+    }
+
     /// Starts a new process for an agent whose old one has ended.
     ///
     /// - Parameter wipingData: True to start with an empty data directory. A server then gets a new node ID, so that

@@ -35,7 +35,7 @@ extension Cluster {
         agent.metrics.joined("wan", at: now)
         agentsByServerID[server.id] = agent.number
         agent.metrics.count(.raftStateFollower, at: now)
-        beginLog(of: agent, server)
+        beginLog(of: agent, server, plan)
         tell(agent) { $0.start() }
         if server.raft.log.isEmpty {
             if plan.bootstrapsAlone {
@@ -55,20 +55,32 @@ extension Cluster {
         // With `-dev`, the first election is over before anybody reads metrics.
         let election = logFormat(of: agent) == nil ? nil : server.raft.deadlines[.heartbeatTimeout]
         server.expiryGauge = ExpiryGauge(startedAt: now, election: election.map { $0 - now } ?? .zero)
-        if plan.isRestarted, !plan.isResumed { tell(agent) { $0.standIfAlone() } }
-    }
-
-    /// Marks the data directory of a server whose log is in the older format, and counts how the newer one is opened.
-    private func beginLog(of agent: Agent, _ server: Server) {
-        switch logFormat(of: agent) {
-        case .boltDB where agent.disk.file(LogFormat.mark) == nil:
-            withLocal(of: agent) { $0.emit(.file(.write(.data, id: LogFormat.mark, []))) }
-        case .wal:
-            agent.metrics.count(.walStatistics, ["stable_gets"], by: server.raft.log.isEmpty ? 3 : 1, at: now)
-            agent.metrics.count(.walStatistics, ["stable_sets"], at: now)
-        case .boltDB, nil: break
+        if plan.isRestarted, !plan.isResumed, !plan.configuration.simulation.startsCold {
+            tell(agent) { $0.standIfAlone() }
         }
     }
+
+    /// Opens a server's log, and marks its data directory if that is in the older format.
+    private func beginLog(of agent: Agent, _ server: Server, _ plan: AgentPlan) {
+        let leader = serverAgents.first { $0.server?.raft.position(of: server.id) != nil && $0.isLeader }
+        if plan.losesLog {
+            if server.isDurable {
+                keep(.truncate(from: server.raft.log.lastIndex + 1), of: agent)
+                keep(.vote(term: server.raft.term, votedFor: nil), of: agent)
+            }
+            if let leader { tell(leader) { $0.restartReplication(to: server.id) } }
+        } else if let leader, !server.raft.log.isEmpty, isHeard(leader, by: agent) {
+            var times = random.fork("replay \(agent.number) \(agent.incarnation)")
+            server.replayEnd = now + times.duration(in: Self.replay)
+        }
+        if plan.beginsBoltDB { withLocal(of: agent) { $0.emit(.file(.write(.data, id: LogFormat.mark, []))) } }
+        guard logFormat(of: agent) == .wal else { return }
+        agent.metrics.count(.walStatistics, ["stable_gets"], by: server.raft.log.isEmpty ? 3 : 1, at: now)
+        agent.metrics.count(.walStatistics, ["stable_sets"], at: now)
+    }
+
+    /// The time for which a restarted server answers stale reads from its last snapshot (measured with 1.22.0).
+    private static let replay: Range<Duration> = .milliseconds(100)..<(.milliseconds(400))
 
     /// Logs where the agent listens, as far as the configuration says it.
     private func logListeners(of agent: Agent) {
@@ -109,9 +121,17 @@ extension Cluster {
     }
 
     func makeServer(_ plan: AgentPlan, _ random: SeededRandom, isDurable: Bool) -> Server {
+        var durable = plan.durable?.raft ?? RaftDurableState()
+        if plan.losesLog {
+            // Both formats keep their snapshots in the same folder.
+            let snapshot = durable.log.snapshot
+            durable = RaftDurableState()
+            durable.term = snapshot?.term ?? 0
+            if let snapshot { durable.log.reset(to: snapshot) }
+        }
         var raft = RaftNode<Command>(
-            id: ServerID(plan.identity.nodeID), durable: plan.durable?.raft ?? RaftDurableState(),
-            timings: plan.raftTimings, random: random.fork("raft"))
+            id: ServerID(plan.identity.nodeID), durable: durable, timings: plan.raftTimings, random: random.fork("raft")
+        )
         raft.preVote = plan.configuration.preVote
         let server = Server(
             raft: raft, isDurable: isDurable, release: plan.identity.release, random: random.fork("ids"))

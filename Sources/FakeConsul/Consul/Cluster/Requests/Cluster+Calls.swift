@@ -31,6 +31,9 @@ extension Cluster {
     }
 
     private func submit(_ read: consuming Read, from caller: Caller) {
+        if let change = read.since, let error = refusal(ofMethod: change, in: read.options.datacenter) {
+            return respond(with: error, to: caller)
+        }
         if !caller.agent.configuration.agent.useStreamingBackend { read.streamsWhenBlocking = false }
         var replyTarget = ReplyTarget(caller: caller, stampsErrors: read.stampsErrors, rewords: read.rewords)
         if read.transport == .grpc { replyTarget.grpcRead = (read, tries: 1) }
@@ -40,6 +43,29 @@ extension Cluster {
             return finish(.success(known), for: replyTarget)
         }
         dispatch(.read(read), at: caller.agent, for: replyTarget)
+    }
+
+    /// Returns the error of a server that lacks a gRPC method. An agent's gRPC connection leads to any server, even
+    /// that of the leader, so here it leads to the oldest.
+    private func refusal(ofMethod change: Change, in datacenter: String) -> ConsulError? {
+        let servers = serverAgents.filter { $0.identity.datacenter == datacenter && links[$0.machine] != .dead }
+        guard let oldest = servers.compactMap({ $0.server?.store.release }).min(), !oldest.has(change) else {
+            return nil
+        }
+        let method = oldest.has(.exportedServices) ? "method GetImportedServices for " : ""
+        return .internal("unknown \(method)service hashicorp.consul.internal.configentry.ConfigEntryService")
+    }
+
+    /// Ends the blocking queries of a server that shuts down: those that it answers with their unchanged data, and
+    /// those that it has forwarded with an error.
+    func endQueries(of agent: Agent) {
+        abandonQueries(on: agent)()
+        for query in parked.all where query.question.agent == agent.number && query.question.server >= 0 {
+            for caller in query.members.map(\.replyTarget.caller) where caller.isClient && requests.arrived(caller.id) {
+                leaveParked(caller.id)
+                respond(with: .internal("rpc error making call: EOF"), to: caller)
+            }
+        }
     }
 
     func accepted(_ id: RequestID, at agent: Agent) {

@@ -22,7 +22,7 @@ extension Cluster {
         guard case .read(let read) = operation else { return false }
         if read.needsNoLeader { return true }
         // A server that has not heard from a leader since its start does not know how old its state is.
-        return read.allowsStale && server.raft.silence(at: now) != nil
+        return read.allowsStale && (server.raft.silence(at: now) != nil || now < server.replayEnd)
     }
 
     func run(_ operation: Operation, at agent: Agent, _ server: Server, for replyTarget: ReplyTarget) {
@@ -104,7 +104,8 @@ extension Cluster {
     }
 
     /// Has another agent handle an operation, and brings back the outcome. All that one agent asks of another passes
-    /// here, whatever their releases. What servers tell each other about the log passes `send` in `Consensus`.
+    /// here. An agent of an older release drops what it doesn't know, on the way there and back. What servers tell each
+    /// other about the log passes `send` in `Consensus`.
     ///
     /// - Parameter metric: counts the call at the target.
     func call(
@@ -115,7 +116,12 @@ extension Cluster {
             target, from: source, for: caller, over: operation.transport, timeout: timeout,
             perform: { [unowned self] reply in
                 if let metric { target.metrics.count(metric, at: now) }
-                dispatch(operation, at: target, for: ReplyTarget(caller: caller, completion: reply))
+                let release = target.identity.release
+                guard release < source.identity.release else {
+                    return dispatch(operation, at: target, for: ReplyTarget(caller: caller, completion: reply))
+                }
+                let replyTarget = ReplyTarget(caller: caller, completion: { reply($0.map { $0.passing(release) }) })
+                dispatch(operation.passing(release), at: target, for: replyTarget)
             }, complete: complete)
     }
 
@@ -135,7 +141,7 @@ extension Cluster {
     private func hold(_ request: ForwardedRequest, after error: ConsulError) -> Bool {
         let holdTimeout = request.agent.configuration.performance.rpcHoldTimeout
         guard now - request.startedAt <= holdTimeout + request.blockingTime,
-            request.operation.transport != .ownConnection,
+            request.operation.transport != .ownConnection, !request.agent.isLeaving,
             error.isNoLeader || (request.isRead && (error.isEndOfFile || isLostGRPC(request, error)))
         else { return false }
         let ceiling = (holdTimeout.nanoseconds / 16) << Int64(min(request.tries - 1, 16))

@@ -76,7 +76,8 @@ extension Cluster {
             cluster: self, agent: agent, server: server, token: read.options.token,
             datacenters: read.needsNoLeader ? datacenters(knownTo: agent) : [], store: server.store,
             isStreamed: read.isStreamed, watch: WatchSet(isRecording: read.options.blocks), earlierRuns: earlierRuns,
-            now: now, knowsLeader: server.knowsLeader, lastContact: server.lastContact(at: now))
+            now: now, knowsLeader: server.knowsLeader, lastContact: server.lastContact(at: now),
+            oldestOnTheWay: read.oldestOnTheWay)
         if read.isStreamed && agent.requests.acl.isEnabled { view.watchTokens() }
         return view
     }
@@ -122,7 +123,8 @@ extension Cluster {
     }
 
     func facts(of read: Read, from agent: Agent, _ server: Server, askedBy caller: Caller) -> ReadFacts {
-        var facts = ReadFacts(knownLeader: server.knowsLeader, lastContact: server.lastContact(at: now))
+        var facts = ReadFacts(
+            knownLeader: server.knowsLeader || now < server.replayEnd, lastContact: server.lastContact(at: now))
         facts.consistency = read.shownConsistency
         if read.isStreamed {
             facts.backend = "streaming"

@@ -8,6 +8,8 @@ extension AgentConfiguration {
         /// The random seed; nil for a new one at every start.
         var seed: UInt64?
         var release = ConsulRelease.standard
+        /// The releases of single agents that differ from that, by the agents' names.
+        var agentReleases: [String: ConsulRelease] = [:]
         /// The agents of the cluster; nil for a single agent.
         var shape: ClusterShape?
         /// The simulated programs behind services.
@@ -44,6 +46,16 @@ extension AgentConfiguration {
                 let example = "an IP address with a port, such as 127.0.0.1:8400"
                 stanza.report.fail("simulation.address: must be \(example), not \(GoQuote.quote(text))")
             },
+            .custom("agent_versions", .string, \.agentReleases) { stanza, simulation in
+                for pair in (stanza.tree.string("agent_versions") ?? "").split(separator: ",") {
+                    let sides = pair.split(separator: "=").map { String($0).trimmingWhitespace() }
+                    guard sides.count == 2, let release = ConsulRelease(sides[1]) else {
+                        let text = GoQuote.quote(String(pair))
+                        return stanza.report.fail("simulation.agent_versions: must be like s1=2.0,c1=2.0, not \(text)")
+                    }
+                    simulation.agentReleases[sides[0]] = release
+                }
+            },
             .bool("cold_start", \.startsCold), .bool("paused", \.startsPaused),
             .custom("seed", .uint, \.seed) { $1.seed = $0.tree.int("seed").map { UInt64(clamping: $0) } },
             // `load` needs these before all others.
@@ -73,6 +85,16 @@ extension AgentConfiguration {
             if host.hasPrefix("["), host.hasSuffix("]") { host = String(host.dropFirst().dropLast()) }
             let ip = host == "localhost" ? .loopbackV4 : IPAddress(host)
             return ip.map { .ip($0, port: Int(port)) }
+        }
+    }
+
+    /// Throws if `agent_versions` names an agent that the cluster lacks, or a release that refuses the settings.
+    func checkAgentReleases() throws(FormatError) {
+        for (name, release) in simulation.agentReleases.sorted(by: { $0.key < $1.key }) {
+            guard simulation.isCluster, simulation.shape?.hasAgent(name) == true else {
+                throw FormatError("simulation.agent_versions: the cluster has no agent \(GoQuote.quote(name))")
+            }
+            if let refusal = refusal(by: release) { throw FormatError("\(name) with Consul \(release): \(refusal)") }
         }
     }
 
@@ -113,6 +135,17 @@ struct ClusterShape: Sendable, Equatable {
     static let maxAgentCount = 20_000
 
     var agentCount: Int { datacenters.reduce(0) { $0 + $1.servers + $1.clients } }
+
+    /// True if an agent has this name, such as `s1` or `c2.dc2`.
+    func hasAgent(_ name: String) -> Bool {
+        datacenters.enumerated().contains { place, datacenter in
+            let number = Int(name.dropFirst().prefix { $0 != "." }) ?? 0,
+                suffix = place == 0 ? "" : "." + datacenter.name
+            return [("s", datacenter.servers), ("c", datacenter.clients)].contains { letter, count in
+                name == "\(letter)\(number)\(suffix)" && number > 0 && number <= count
+            }
+        }
+    }
 }
 
 extension ClusterShape {

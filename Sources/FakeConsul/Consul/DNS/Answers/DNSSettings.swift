@@ -61,8 +61,10 @@ struct DNSTranslation {
     /// True to prefer WAN addresses (`translate_wan_addrs`). This only applies to other datacenters.
     let usesWAN: Bool
     let type: DNSType
+    private let release: ConsulRelease
 
     init(_ settings: DNSSettings, datacenter: String, type: DNSType) {
+        release = settings.release
         usesWAN = settings.translatesWANAddresses && !settings.datacenter.hasSameBytes(as: datacenter)
         self.type = type
     }
@@ -79,7 +81,8 @@ struct DNSTranslation {
 
     /// Returns nil if the service has no port of that name. Without a name, returns the default port.
     func port(of service: NodeService, named name: String = "") -> Int? {
-        let port = name.isEmpty ? service.defaultPort : service.ports?.first { $0.name.hasSameBytes(as: name) }?.port
+        let standard = release.has(.namedPorts) ? service.defaultPort : service.port
+        let port = name.isEmpty ? standard : service.ports?.first { $0.name.hasSameBytes(as: name) }?.port
         guard usesWAN, port != nil, let tagged = service.taggedAddresses?["wan"]?.port, tagged != 0 else { return port }
         return tagged
     }

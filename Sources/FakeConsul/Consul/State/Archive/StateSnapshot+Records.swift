@@ -37,7 +37,7 @@ extension StateSnapshot {
     /// Derives the tables that snapshots don't contain from services and configuration entries: upstreams, services
     /// behind gateways, and names by kind.
     private mutating func deriveMesh() {
-        let store = StateStore()
+        let store = StateStore(.newest)
         store.restore(self)
         for (_, record) in catalog.services {
             let (node, service) = (record.value.node, record.value.service)

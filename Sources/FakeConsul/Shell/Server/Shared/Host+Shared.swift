@@ -64,6 +64,13 @@ extension Host {
         return true
     }
 
+    /// Lets this process's agent answer its blocking queries before the process ends. Returns false if it is alone.
+    func terminateInCluster() -> Bool {
+        guard let sharing, sharing.keepsOrder, !isBetweenWorlds else { return false }
+        world.terminates(sharing.core.own.name)
+        return true
+    }
+
     /// The number of entries that this process's servers have stored.
     var storedEntries: LogIndex { ownAgents.reduce(0) { $0 + ($1.server?.raft.log.lastIndex ?? 0) } }
 

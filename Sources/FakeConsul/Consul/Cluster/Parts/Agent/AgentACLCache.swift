@@ -42,7 +42,7 @@ struct AgentACLCache: Sendable, ACLSource {
             keep(token, at: now)
             return try token.unexpired(at: now)
         }
-        guard let token = store.acl.token(secret: secret), !token.isExpired(at: now) else {
+        guard let token = store.acl.token(secret: secret)?.known(to: settings.release), !token.isExpired(at: now) else {
             tokens[KVKey(secret)] = nil
             // The expired entry applies once more, while the agent asks the servers in the background.
             if settings.isAsynchronous, let token = known?.value { return try token.unexpired(at: now) }
@@ -80,7 +80,7 @@ struct AgentACLCache: Sendable, ACLSource {
     {
         let hasRoles = Self.refresh(
             &roles, of: token.roles, for: settings.roleTTL, settings, at: now, &authorizers, from: store
-        ) { $0.role(withID: $1) }
+        ) { $0.role(withID: $1)?.known(to: settings.release) }
         guard hasRoles else { return false }
         let inherited = token.roles.compactMap { role(withID: $0.id) }.flatMap(\.policies)
         return Self.refresh(

@@ -12,6 +12,12 @@ struct AgentPlan {
     /// True if the agent's process only moves to a new cluster that takes the place of its old one.
     var isResumed = false
 
+    /// True if the server keeps its log in BoltDB, and its data directory has no such log yet.
+    var beginsBoltDB: Bool { configuration.logFormat == .boltDB && registrations.file(LogFormat.mark) == nil }
+
+    /// True if the server has a log in the newer format, which it ignores.
+    var losesLog: Bool { beginsBoltDB && durable?.isEmpty == false }
+
     /// True if the agent continues from the data of an earlier process.
     var isRestarted: Bool { durable.map { !$0.isEmpty } ?? false || !registrations.isEmpty }
 }

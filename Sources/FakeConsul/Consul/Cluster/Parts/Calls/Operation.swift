@@ -39,6 +39,24 @@ extension Operation {
     }
 }
 
+extension Operation {
+    /// Returns the operation after it has passed a server of an older release.
+    func passing(_ release: ConsulRelease) -> Operation {
+        switch self {
+        case .read(var read):
+            read.oldestOnTheWay = min(release, read.oldestOnTheWay ?? release)
+            return .read(read)
+        case .write(let write):
+            return .write(write) { (view) throws(ConsulError) in
+                let prepared = try write.prepare(&view)
+                guard case .propose(let command, let render) = prepared else { return prepared }
+                return .propose(command.known(to: release), render: render)
+            }
+        default: return self
+        }
+    }
+}
+
 /// Work on an agent's services and checks. It runs once. If it returns the ticket of a sync, the reply waits for that.
 typealias LocalWork = (AgentView) throws(ConsulError) -> (reply: Reply, sync: UInt64?)
 
@@ -77,6 +95,10 @@ struct Read {
     /// True if any server may answer while there is no leader, as for `/v1/internal/ui/`.
     var fallsBackToStale = false
     var transport = Transport.rpc
+    /// The change that brought the read's gRPC method; nil if all releases have it.
+    var since: Change?
+    /// The oldest release that has passed the read on, if that is older than the agent's that asked.
+    var oldestOnTheWay: ConsulRelease?
     /// The series to which the answering server adds the read's duration.
     var metric: MetricsKey?
     /// Overrides the default of `isQuery`.
@@ -129,6 +151,10 @@ struct ReadView {
     let now: Instant
     var knowsLeader = true
     var lastContact = Duration.zero
+    var oldestOnTheWay: ConsulRelease?
+
+    /// True if the parameters that came with a change have reached the server, and it understands them.
+    func understands(_ change: Change) -> Bool { store.release.has(change) && oldestOnTheWay?.has(change) ?? true }
 }
 
 struct Write {

@@ -41,6 +41,8 @@ struct Reply {
     /// The version of the data. Replies to equal requests have the same body if they have the same version. Nil if the
     /// body depends on more, such as the time.
     var version: UInt64?
+    /// The oldest release that has passed the reply on; nil if none is older than the client's agent.
+    var oldestOnTheWay: ConsulRelease?
     /// The service that was looked up, for metrics.
     var lookup: ServiceLookup?
     /// The leader headers, if the answer sets them itself. It has no other index headers then.
@@ -131,6 +133,13 @@ final class SharedReply {
     init(_ reply: Reply, facts: ReadFacts? = nil) {
         self.reply = reply
         self.facts = facts
+    }
+
+    /// Returns the reply after it has passed a server of an older release.
+    func passing(_ release: ConsulRelease) -> SharedReply {
+        var reply = reply
+        (reply.oldestOnTheWay, reply.version) = (min(release, reply.oldestOnTheWay ?? release), nil)
+        return SharedReply(reply, facts: facts)
     }
 
     func response(to caller: Caller) -> Response {

@@ -36,7 +36,7 @@ enum Stamp {
             let isFailure = reply.status == .conflict && release.has(.charset)
             let type = isFailure ? "application/json; charset=utf-8" : "application/json"
             response.headers.add(.contentType, reply.isLate(in: form) ? "text/plain; charset=utf-8" : type)
-            response.body = JSONWriter.body(form, release, write)
+            response.body = JSONWriter.body(form, min(release, reply.oldestOnTheWay ?? release), write)
         case .text(let text):
             response.headers.add(.contentType, "text/plain; charset=utf-8")
             response.body = Array(text.utf8)

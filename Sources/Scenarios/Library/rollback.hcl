@@ -1,0 +1,12 @@
+about          = "Servers that began with 1.16 are upgraded, and all go back at once. Their logs still have the old format, so no key is lost."
+servers        = 3
+consul_version = "1.16"
+lasts          = "90s"
+
+step { at = "1s"   upgrade = "servers"  to    = "1.22"  down = "1s" }
+step { at = "50s"  put     = "color"    value = "blue" }
+step { at = "60s"  upgrade = "s1"       to    = "1.16" }
+step { at = "60s"  upgrade = "s2"       to    = "1.16" }
+step { at = "60s"  upgrade = "s3"       to    = "1.16" }
+
+expect { that = "value of color = blue" }

@@ -1,0 +1,11 @@
+about          = "Each server stops as soon as the one before runs again. That one has no vote yet, so two living servers have no quorum."
+servers        = 3
+clients        = 2
+consul_version = "1.16"
+lasts          = "2m"
+
+load "orders" { writers = 2  rate = "1/s"  keys = "orders/" }
+
+step { at = "5s"  upgrade = "all"  to = "1.22"  waits = false }
+
+expect { that = "outage of orders > 15s" }

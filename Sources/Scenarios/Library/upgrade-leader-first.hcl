@@ -1,0 +1,12 @@
+about          = "The leader is upgraded first. A server that is still old takes over, so writes stop for an election more than once."
+servers        = 3
+clients        = 2
+consul_version = "1.16"
+lasts          = "1m"
+
+load "orders" { writers = 2  rate = "1/s"  keys = "orders/" }
+
+step { at = "5s"  upgrade = "leader"  to = "1.22"  times = 2  every = "25s" }
+
+expect { that = "elections >= 2" }
+expect { that = "errors of orders > 0" }
