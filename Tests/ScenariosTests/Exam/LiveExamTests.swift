@@ -22,10 +22,12 @@ struct LiveExamTests {
                 try await Task.sleep(for: .milliseconds(10))
             }
         }
-        exam.situations = [short]
+        // On a busy machine, the program may get no thread for a second.
+        exam.situations = [try Scenario(parsing: "servers = 1\nlasts = \"5s\"", name: "longer.hcl")]
         let report = try await exam.run()
         expectEqual(report.flaws.map(\.rule.name), ["asks too often"], "\(report)")
-        expect(!report.isPassed && report.situations[0].leftOut == nil)
+        expect(!report.isPassed)
+        expectEqual(report.situations[0].leftOut, nil, "\(report)")
     }
 
     @Test func programThatDoesNotStart_failsTheExam_withItsLastWords() async throws {

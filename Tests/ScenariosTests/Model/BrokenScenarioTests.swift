@@ -71,7 +71,7 @@ struct BrokenScenarioTests {
         lasts = "-1s" ⇒ 1:1: lasts: must be from 1s to 168h0m0s, not -1s
         lasts = "99999h" ⇒ 1:1: lasts: must be from 1s to 168h0m0s, not 99999h0m0s
         settles = "1ms" ⇒ 1:1: settles: must be from 1s to 168h0m0s, not 1ms
-        step {} ⇒ 1:1: step: needs one of crash, restart, pause, resume, leave, partition, slow, lose, lag,
+        step {} ⇒ 1:1: step: needs one of crash, restart, pause, resume, leave, upgrade, partition, slow,
         step { crash = "leader" crash = "s1" } ⇒ 1:25: crash is given twice
         step { crash = "leader" slow = "s1" } ⇒ 1:1: step: has both crash and slow
         step { krash = "leader" } ⇒ 1:8: krash: unknown field; did you mean crash?

@@ -56,8 +56,8 @@ public struct AgentState: Hashable, Sendable, JSONConvertible, JSONWritable {
         .object(
             merging: [
                 "name": name, "node": node, "datacenter": datacenter, "role": isServer ? "server" : "client",
-                "leader": isLeader, "process": process.rawValue, "consul_version": consulVersion.description,
-                "http": http,
+                "leader": isLeader, "process": process.rawValue, "http": http,
+                "consul_version": consulVersion.description,
             ], raft.map { ["raft": $0] } ?? [:], ["members": members])
     }
 }

@@ -203,10 +203,10 @@ struct RaftNodeElectionsTests {
         bench.heartbeat()
         bench.receive(.requestVote(preVote), from: NodeBench.s3)
         expectEqual(bench.voteReply?.isGranted, false)
-        // An older release does not understand the question.
+        // An older release does not understand the question, and closes the connection.
         bench.node.preVote = .unknown
         bench.receive(.requestVote(preVote), from: NodeBench.s3)
-        expectEqual(bench.voteReply?.isGranted, true)
+        expectEqual(bench.voteReply, nil)
     }
 
     @Test func handover_needsNoPreVote() {

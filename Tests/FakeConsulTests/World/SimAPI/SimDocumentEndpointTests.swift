@@ -76,7 +76,9 @@ struct SimDocumentEndpointTests {
         (FaultJSONTests.examples + FaultJSONTests.forms.map(\.0)).flatMap { text in
             JSONValue.reading(Array(text.utf8))?.members.map { ($0.name, $0.value.orderedJSON) } ?? []
         }
-    ) { first, _ in first }.merging(["selector": #""s1""#, "groups": #"[["s1"]]"#, "from": #"["s1"]"#]) { $1 }
+    ) { first, _ in first }.merging([
+        "selector": #""s1""#, "groups": #"[["s1"]]"#, "from": #"["s1"]"#, "waits": "false", "down": #""1s""#,
+    ]) { $1 }
 
     private static func body(_ members: [Schema.Member]) -> String {
         "{"
@@ -85,6 +87,7 @@ struct SimDocumentEndpointTests {
                 if case .text(let kinds) = member.schema, member.name == "kind" { value = "\"\(kinds[0])\"" }
                 if value == #""s1""#, members[0].summary.contains("orchestrator") { value = #""web""# }
                 if member.name == "to" { value = if case .list = member.schema { #"["s2"]"# } else { #""s2""# } }
+                if member.name == "to", members.contains(where: { $0.name == "waits" }) { value = #""1.16""# }
                 return "\"\(member.name)\":\(value)"
             }.joined(separator: ",") + "}"
     }
