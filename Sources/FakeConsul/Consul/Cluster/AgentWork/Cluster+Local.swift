@@ -14,6 +14,7 @@ extension Cluster {
         of agent: Agent, _ body: (inout LocalAgent) throws(Failure) -> Result
     ) throws(Failure) -> Result {
         defer { carryOut(agent.local.takeEffects(), of: agent) }
+        requests.localWaits.changed(agent.number)
         if agents.count > LocalAntiEntropy.usualSize {
             agent.local.antiEntropy.clusterSize = memberCount(seenBy: agent)
         }

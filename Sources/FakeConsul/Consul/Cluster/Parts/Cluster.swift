@@ -34,8 +34,9 @@ final class Cluster {
 
     let rpc: RPCNetwork
     let journal: Journal
-    /// The requests that have no answer yet. Changed by `Requests`, and by `DNS`, `Endpoints`, `Instances`,
-    /// `Members`, `Peering`, `Processes`, `Shared` and `World`, which let requests wait for something else.
+    /// The requests that have no answer yet. Changed by `Requests`, and by `AgentWork`, `DNS`, `Endpoints`,
+    /// `Instances`, `Members`, `Peering`, `Processes`, `Shared` and `World`, which let requests wait for something
+    /// else.
     var requests = RequestBook()
     /// The blocking queries. Changed by `Requests`. `AgentWork`, `Certificates`, `Consensus` and `Processes` note what
     /// has changed.

@@ -180,7 +180,9 @@ extension Cluster {
         var moving = requests.open.count - parked.memberCount
         if !includingDelays {
             moving -= requests.pausedClients + rpc.stuckClientCalls
-            moving -= requests.localWaits.count { isSyncStuck(of: $0.caller.agent) }
+            for (agent, waits) in requests.localWaits.byAgent where isSyncStuck(of: agents[agent]) {
+                moving -= waits.count
+            }
         }
         moving -= requests.stuckCount + machines.heldCount
         return moving > 0

@@ -12,8 +12,8 @@ struct RequestBook {
     private var stalled: Set<RequestID> = []
     /// Callers that wait for a server outside the simulation.
     private var relayed: [RequestID: ReplyTarget] = [:]
-    /// Requests that wait until an agent has written its services and checks to the catalog, in order.
-    var localWaits: [(caller: Caller, isHeld: () -> Bool, proceed: () throws(ConsulError) -> Void)] = []
+    /// Requests that wait until an agent has written its services and checks to the catalog.
+    var localWaits = LocalWaits()
     private var paused: [ObjectIdentifier: ForwardedRequest] = [:]
     /// True if agents of other processes may join. Then an unknown address is worth a question to the shell.
     var meetsProcesses = false
@@ -52,7 +52,7 @@ struct RequestBook {
     mutating func forget(_ id: RequestID) -> Bool {
         open.remove(id)
         stalled.remove(id)
-        localWaits.removeAll { $0.caller.id == id }
+        if let agent = awaiting[id] { localWaits.remove(id, at: agent) }
         return awaiting.removeValue(forKey: id) != nil
     }
 
@@ -71,7 +71,7 @@ struct RequestBook {
     mutating func endWaits(at agent: Int) -> [RequestID] {
         let ended = awaiting.filter { $0.value == agent }.keys.sorted { $0.serial < $1.serial }
         for id in ended { awaiting[id] = nil }
-        localWaits.removeAll { $0.caller.agent.number == agent }
+        localWaits.removeAll(at: agent)
         return ended
     }
 
@@ -93,4 +93,61 @@ struct RequestBook {
     func hasPaused(of agent: Agent) -> Bool {
         paused.values.contains { $0.agent === agent && !$0.replyTarget.caller.isClient }
     }
+}
+
+/// The requests that wait for agents' syncs. They continue in one order, but only changed agents are searched.
+struct LocalWaits {
+    final class Wait {
+        let caller: Caller
+        /// The sync that the request has begun; nil if it waits for the agent's lock.
+        let sync: UInt64?
+        let proceed: () throws(ConsulError) -> Void
+        /// The place among all waits: first those for a sync, newest first, then the others, oldest first.
+        fileprivate var rank = 0
+
+        init(_ caller: Caller, for sync: UInt64?, then proceed: @escaping () throws(ConsulError) -> Void) {
+            (self.caller, self.sync, self.proceed) = (caller, sync, proceed)
+        }
+
+        var isOver: Bool { sync.map { caller.agent.local.syncs.isDone($0) } ?? !caller.agent.local.isHeld }
+    }
+
+    /// Sorted by rank.
+    private(set) var byAgent: [Int: [Wait]] = [:]
+    private var changedAgents: Set<Int> = []
+    private var count = 0
+
+    mutating func add(_ wait: Wait) {
+        count += 1
+        wait.rank = wait.sync == nil ? count : -count
+        let agent = wait.caller.agent.number
+        let place = wait.sync == nil ? byAgent[agent]?.count ?? 0 : 0
+        byAgent[agent, default: []].insert(wait, at: place)
+    }
+
+    /// Notes that an agent's syncs may have advanced.
+    mutating func changed(_ agent: Int) { if byAgent[agent] != nil { changedAgents.insert(agent) } }
+
+    /// Removes and returns the first wait that is over.
+    mutating func takeNext() -> Wait? {
+        var next: Wait?
+        for agent in changedAgents {
+            // If the first wait for the lock is not over, none is.
+            guard let wait = byAgent[agent]?.first(where: { $0.sync == nil || $0.isOver }), wait.isOver else {
+                changedAgents.remove(agent)
+                continue
+            }
+            if wait.rank < next?.rank ?? .max { next = wait }
+        }
+        if let next { remove(next.caller.id, at: next.caller.agent.number) }
+        return next
+    }
+
+    mutating func remove(_ id: RequestID, at agent: Int) {
+        guard let place = byAgent[agent]?.firstIndex(where: { $0.caller.id == id }) else { return }
+        byAgent[agent]?.remove(at: place)
+        if byAgent[agent]?.isEmpty == true { removeAll(at: agent) }
+    }
+
+    mutating func removeAll(at agent: Int) { byAgent[agent] = nil }
 }
