@@ -50,6 +50,12 @@ struct BodyCacheTests {
         expectEqual(counter.writes, 3)
     }
 
+    @Test func olderVersions_areDropped() {
+        var cache = BodyCache()
+        for version: UInt64 in [1, 2, 1] { _ = cache.written(reply(version), for: caller("/\(version)")) }
+        expectEqual(counter.writes, 3)
+    }
+
     @Test func replyWithoutVersion_isLeftAlone() {
         var cache = BodyCache()
         expect(text(cache.written(reply(nil), for: caller())) == nil)

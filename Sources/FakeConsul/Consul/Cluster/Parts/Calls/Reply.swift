@@ -186,7 +186,9 @@ struct BodyCache {
         let form: ResponseForm
     }
 
-    private var bodies: [Key: (version: UInt64, bytes: [UInt8])] = [:]
+    private var bodies: [Key: [UInt8]] = [:]
+    /// The version of all bodies. Older ones are useless, and thousands of agents would keep gigabytes of them.
+    private var version: UInt64 = 0
     private var size = 0
 
     /// Returns the reply with its body written, from the cache if possible. Replies without a version are not cached.
@@ -196,24 +198,23 @@ struct BodyCache {
         }
         let key = Key(target: caller.target, form: caller.form)
         let bytes: [UInt8]
-        if let known = bodies[key], known.version == version {
-            bytes = known.bytes
+        if version != self.version { (bodies, size, self.version) = ([:], 0, version) }
+        if let known = bodies[key] {
+            bytes = known
         } else {
             bytes = JSONWriter.body(caller.form, caller.agent.identity.release, write)
-            keep(bytes, version, for: key)
+            keep(bytes, for: key)
         }
         var reply = reply
         reply.body = .bytes(bytes, contentType: "application/json")
         return reply
     }
 
-    private mutating func keep(_ bytes: [UInt8], _ version: UInt64, for key: Key) {
+    private mutating func keep(_ bytes: [UInt8], for key: Key) {
         let cost = bytes.count + key.target.utf8.count
         if cost > Self.capacity / 4 { return }
-        if size + cost > Self.capacity { self = BodyCache() }
+        if size + cost > Self.capacity { (bodies, size) = ([:], 0) }
         size += cost
-        if let old = bodies.updateValue((version, bytes), forKey: key) {
-            size -= old.bytes.count + key.target.utf8.count
-        }
+        bodies[key] = bytes
     }
 }
