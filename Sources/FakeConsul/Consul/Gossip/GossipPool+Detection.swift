@@ -22,20 +22,23 @@ extension GossipPool {
 
     /// Numbers the components of members of one circle. Returns true if there is only one.
     private mutating func connect(_ members: [Int]) -> Bool {
-        var rest = members
-        while let first = rest.first {
-            rest.removeFirst()
+        // Restarted members that know nobody yet have no links among each other.
+        var rest = [true, false].map { knows in members.filter { participants[$0].knowsCircle == knows }[...] }
+        while let first = rest.compactMap(\.first).min() {
+            rest[participants[first].knowsCircle ? 0 : 1].removeFirst()
             participants[first].component = first
             var open = [first]
             var searched: Set<Int> = []
-            while let member = open.popLast(), !rest.isEmpty {
+            while let member = open.popLast(), !rest[0].isEmpty || !rest[1].isEmpty {
                 // Members of one zone reach the same ones if they know everybody.
                 if knowsAll(member), !searched.insert(silence.zone(of: member)).inserted { continue }
-                rest.removeAll { other in
-                    guard areLinked(member, other) else { return false }
-                    participants[other].component = first
-                    open.append(other)
-                    return true
+                for kind in 0..<(participants[member].knowsCircle ? 2 : 1) {
+                    rest[kind].removeAll { other in
+                        guard areLinked(member, other) else { return false }
+                        participants[other].component = first
+                        open.append(other)
+                        return true
+                    }
                 }
             }
         }

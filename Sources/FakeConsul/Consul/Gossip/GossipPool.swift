@@ -280,7 +280,10 @@ extension GossipPool {
         } else if observer == subject, step.status == .left {
             hasLeft(subject, at: now)
         } else if step.status != .alive, canTalk(observer, subject) {
-            reconcile(at: now)
+            // A leaving member has no reason to object. Large pools don't check that anew for each of its observers.
+            if participants.count <= Self.mostCheckedAnew || !participants[subject].isLeaving { reconcile(at: now) }
         }
     }
+
+    private static let mostCheckedAnew = 128
 }

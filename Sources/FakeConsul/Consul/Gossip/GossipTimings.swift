@@ -13,7 +13,8 @@ struct GossipTimings: Equatable, Sendable {
     var reconnectInterval = Duration.seconds(30)
     /// How long after its failure a member can't return with another address.
     var reclaimTime = Duration.seconds(30)
-    /// The interval at which a member exchanges its whole state with another one.
+    /// The interval at which a member exchanges its whole state with another one. Real pools of more than 32 members
+    /// take longer (memberlist's `pushPullScale`); this one does not.
     var exchangeInterval = Duration.seconds(30)
     /// How long a failed member is remembered.
     var reconnectTimeout = Duration.seconds(72 * 3600)
@@ -21,7 +22,8 @@ struct GossipTimings: Equatable, Sendable {
     var tombstoneTimeout = Duration.seconds(24 * 3600)
     /// The interval at which members look for others to forget.
     var reapInterval = Duration.seconds(15)
-    /// The longest time until all members of a component know of a failure that one has detected.
+    /// The longest time until all members of a component know of a failure that one has detected. Measured in
+    /// small pools.
     var gossipSpread: Duration
 
     static let lan = GossipTimings(
@@ -65,6 +67,7 @@ struct GossipTimings: Equatable, Sendable {
         return known - 2 < wanted ? 0 : wanted
     }
 
+    /// Grows with the decimal logarithm of the pool's size (memberlist's `suspicionTimeout`).
     private func shortestSuspicion(known: Int) -> Duration {
         let scale = max(1, naturalLogarithm(Double(max(1, known))) / naturalLogarithm(10))
         return .nanoseconds(Int64(Double((probeInterval * suspicionMultiplier).nanoseconds) * scale))

@@ -70,7 +70,8 @@ struct ServerList: Sendable, BinaryRecord {
     /// The time at which the order is shuffled again to spread the load; nil before the first request.
     var rebalanceAt: Instant?
 
-    /// The minimum time between two shuffles; the maximum is twice that (`ClientRPCMinReuseDuration`).
+    /// The minimum time between two shuffles; the maximum is twice that (`ClientRPCMinReuseDuration`). Consul only
+    /// raises it beyond 7,680 nodes for each server (`consul agent/router/manager.go delayer`).
     static let reuse = Duration.seconds(120)
 
     mutating func fields(_ io: inout some BinaryFields) { io(&order, &offline, &rebalanceAt) }
