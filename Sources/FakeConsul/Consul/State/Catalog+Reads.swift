@@ -166,6 +166,14 @@ extension StateStore {
         return catalog.result(for: name, health(ofService: name), withTags: tags)
     }
 
+    /// Returns the IDs of a service's instances whose checks all pass, in order.
+    func passingIDs(ofService name: String) -> [String] {
+        if let kept = healthCache.passingIDs[name.lowercased()] { return kept }
+        let found = health(ofService: name).filter(\.isPassing).map(\.service.id).sorted()
+        if !found.isEmpty { healthCache.passingIDs[name.lowercased()] = found }
+        return found
+    }
+
     /// Cached until the service, its nodes or its checks change.
     private func health(ofService name: String) -> [InstanceHealth] {
         let key = name.lowercased()

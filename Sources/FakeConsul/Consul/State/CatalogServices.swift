@@ -110,11 +110,7 @@ extension StateStore {
         touchService(name)
     }
 
-    func touchService(_ name: String) {
-        let name = name.lowercased()
-        healthCache.forget(name)
-        touch(.service(name))
-    }
+    func touchService(_ name: String) { touch(.service(name.lowercased())) }
 
     /// Wakes reads of a service's instances that don't include checks.
     func touchInstance(_ service: NodeService) {

@@ -63,6 +63,10 @@ final class InstanceHealth: JSONWritable {
 /// It belongs to a store. A change removes the affected services, and the next read builds them again.
 final class HealthCache {
     private var services: [String: [InstanceHealth]] = [:]
+    /// The sorted IDs of the passing instances, for some of these services.
+    var passingIDs: [String: [String]] = [:]
+    /// Nil until somebody asks for a count.
+    private var counts: PassingCounts?
 
     /// Enough for the services that a test watches. A read of every service must not keep them all in memory.
     private static let limit = 256
@@ -70,12 +74,45 @@ final class HealthCache {
     subscript(_ service: String) -> [InstanceHealth]? { services[service] }
 
     func keep(_ instances: [InstanceHealth], of service: String) {
-        if services.count >= Self.limit { services.removeAll() }
+        if services.count >= Self.limit { (services, passingIDs) = ([:], [:]) }
         services[service] = instances
     }
 
-    /// Removes a service, given by its lowercase name.
-    func forget(_ service: String) { services[service] = nil }
+    /// Returns the number of a service's instances whose checks all pass. It takes time only for changed nodes.
+    func passingCount(of service: String, in catalog: Catalog) -> Int {
+        if counts == nil { counts = PassingCounts(changedNodes: Set(catalog.nodes.map(\.key))) }
+        counts?.update(from: catalog)
+        return counts?.totals[CatalogKey.of(service)] ?? 0
+    }
 
-    func forgetAll() { services.removeAll() }
+    /// Removes what a change makes outdated.
+    func forget(_ key: WatchKey) {
+        switch key {
+        case .service(let name): (services[name], passingIDs[name]) = (nil, nil)
+        case .node(let name): counts?.changedNodes.insert(CatalogKey.of(name))
+        case .record(.checksByNode, let node): counts?.changedNodes.insert(node)
+        default: break
+        }
+    }
+
+    func forgetAll() { (services, passingIDs, counts) = ([:], [:], nil) }
+}
+
+/// The number of passing instances of each service. Nodes and services have their keys in the catalog.
+private struct PassingCounts {
+    var changedNodes: Set<KVKey>
+    /// The service of each passing instance, by node.
+    var counted: [KVKey: [KVKey]] = [:]
+    var totals: [KVKey: Int] = [:]
+
+    mutating func update(from catalog: Catalog) {
+        for node in changedNodes {
+            let instances = catalog.health(of: catalog.services.entries(withPrefix: node).map(\.value))
+            let passing = instances.filter(\.isPassing).map { CatalogKey.of($0.service.name) }
+            for service in counted[node] ?? [] { totals[service, default: 0] -= 1 }
+            for service in passing { totals[service, default: 0] += 1 }
+            counted[node] = passing.isEmpty ? nil : passing
+        }
+        changedNodes = []
+    }
 }

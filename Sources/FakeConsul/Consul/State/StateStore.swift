@@ -68,8 +68,7 @@
     /// Takes over the state of another store, which was equal before the entry. From then on, they share memory.
     func adopt(_ step: Step) -> CommandResult {
         tables = step.tables
-        touched += step.touched
-        healthCache.forgetAll()
+        step.touched.forEach(touch)
         authorizers.forgetAll()
         return step.result
     }
@@ -102,7 +101,10 @@
     }
 
     /// Records a change, so that reads that depend on it wake.
-    func touch(_ key: WatchKey) { touched.append(key) }
+    func touch(_ key: WatchKey) {
+        touched.append(key)
+        healthCache.forget(key)
+    }
 
     /// Returns the keys touched since the last call, in order. They can repeat.
     func takeTouched() -> [WatchKey] { touched.takeAll() }

@@ -130,11 +130,21 @@ private final class RandomCatalog {
         }
     }
 
+    /// The passing instances of each service, and their number.
+    private var passing: [String] {
+        guard let store = world.cluster.agents[0].server?.store else { return [] }
+        return Self.services.map {
+            "\(store.passingIDs(ofService: $0)) \(store.healthCache.passingCount(of: $0, in: store.catalog))"
+        }
+    }
+
     /// The first answer that differs from a new one.
     func findMistake() -> String? {
         let kept = watchers.map { world.text("GET", $0.target).text }
+        let keptPassing = passing
         // From here on, nothing is known.
         world.cluster.agents[0].server?.store.healthCache.forgetAll()
+        if keptPassing != passing { return "kept \(keptPassing), not \(passing), after \(changes)" }
         for (number, kept) in kept.enumerated() {
             let watcher = watchers[number], isStreamed = Self.isStreamed(watcher.target)
             reads += 1
