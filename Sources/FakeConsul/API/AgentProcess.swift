@@ -35,6 +35,7 @@ package final class AgentProcess {
         reload: @escaping () throws -> AgentConfiguration
     ) throws(FakeConsul.StartError) {
         try Self.checkReadyFile(of: configuration)
+        try FakeConsul.checkMemory(for: configuration)
         self.configuration = configuration
         self.reload = reload
         self.configurationPaths = configurationPaths

@@ -118,11 +118,17 @@ public actor FakeConsul {
         do throws(FormatError) { settled = try .development(configuration, simulation: simulation) } catch {
             throw StartError(error.message)
         }
+        try checkMemory(for: settled)
         settled.tls.certificateEnd = TLSMaterial.certificateEnd(settled.tls.internalRPC)
         let seed = seed ?? settled.simulation.seed ?? SystemRandomNumberGenerator.seed()
         do throws(IOError) { return try start(settled, port: port, seed: seed) } catch {
             throw StartError(error.message)
         }
+    }
+
+    static func checkMemory(for configuration: AgentConfiguration) throws(StartError) {
+        let bytes = Memory.least(agents: configuration.simulation.shape?.agentCount ?? 1)
+        if let shortage = Memory.shortage(of: bytes) { throw StartError(shortage) }
     }
 
     private static func start(_ configuration: AgentConfiguration, port: Int, seed: UInt64) throws(IOError)

@@ -12,12 +12,14 @@ package enum Threads {
     package static var processors: Int { max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN))) }
 
     /// Runs `work` with every item, on all cores, and returns the results in the order of the items.
+    ///
+    /// - Parameter bytesEach: the memory that an item needs at least. Fewer cores work if four times that is scarce.
     package static func map<Item: Sendable, Result: Sendable>(
-        _ items: [Item], _ work: @escaping @Sendable (Item) -> Result
+        _ items: [Item], bytesEach: Int = 0, _ work: @escaping @Sendable (Item) -> Result
     ) -> [Result] {
         let next = Locked(0)
         let results = Locked([Result?](repeating: nil, count: items.count))
-        let cores = min(items.count, processors)
+        let cores = min(items.count, processors, max(1, Memory.limit.bytes / max(1, 4 * bytesEach)))
         let threads = (0..<cores).map { _ in
             create {
                 while true {

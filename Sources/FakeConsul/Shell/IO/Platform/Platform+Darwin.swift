@@ -15,6 +15,8 @@ enum Platform {
     /// Sockets have `SO_NOSIGPIPE` instead.
     static let sendFlags: Int32 = 0
     static let hasAbstractSockets = false
+    /// macOS does not enforce these limits for allocations.
+    static let memoryLimits: [(Int32, String)] = []
 
     // Empty values for C functions to fill in.
     static var emptyThread: Thread { nil }

@@ -14,6 +14,8 @@ enum Platform {
     static let sendFlags = Int32(MSG_NOSIGNAL)
     /// True if a Unix socket can have a name outside the file system.
     static let hasAbstractSockets = true
+    /// The resources that limit the memory of a process, with their flags of `ulimit`.
+    static let memoryLimits = [(Int32(RLIMIT_AS.rawValue), "-v"), (Int32(RLIMIT_DATA.rawValue), "-d")]
 
     // Empty values for C functions to fill in.
     static var emptyThread: Thread { pthread_t() }
