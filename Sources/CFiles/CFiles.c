@@ -81,6 +81,8 @@
       && __has_include("../../Scenarios/Library/leader-loss.hcl") \
       && __has_include("../../Scenarios/Library/lock-holder-dies.hcl") \
       && __has_include("../../Scenarios/Library/lost-datacenter-link.hcl") \
+      && __has_include("../../Scenarios/Library/mass-registration.hcl") \
+      && __has_include("../../Scenarios/Library/mass-restart.hcl") \
       && __has_include("../../Scenarios/Library/one-way-partition.hcl") \
       && __has_include("../../Scenarios/Library/power-loss.hcl") \
       && __has_include("../../Scenarios/Library/quorum-loss.hcl") \
@@ -238,6 +240,8 @@
     EACH(leader_loss_hcl, "Library/leader-loss.hcl") \
     EACH(lock_holder_dies_hcl, "Library/lock-holder-dies.hcl") \
     EACH(lost_datacenter_link_hcl, "Library/lost-datacenter-link.hcl") \
+    EACH(mass_registration_hcl, "Library/mass-registration.hcl") \
+    EACH(mass_restart_hcl, "Library/mass-restart.hcl") \
     EACH(one_way_partition_hcl, "Library/one-way-partition.hcl") \
     EACH(power_loss_hcl, "Library/power-loss.hcl") \
     EACH(quorum_loss_hcl, "Library/quorum-loss.hcl") \

@@ -16,6 +16,10 @@ package final class Testbed {
     package enum WatchedData { case none, catalog, all }
 
     package let agents: [Agent]
+    /// The names of the datacenters, sorted.
+    package let datacenters: [String]
+    /// The client agents, or the servers if there are none.
+    private let usualAgents: [Int]
     /// Called once after all events of one moment, if they may have changed the cluster.
     package var onChange: () -> Void = {}
     /// The changes of the data that call `onChange`. Changes of processes and leaders always do.
@@ -45,6 +49,8 @@ package final class Testbed {
     private var isLooking = false
     /// The index of the newest change of the catalog that each server has applied.
     private var catalogIndexes: [Int: UInt64] = [:]
+    /// The agents whose process has changed since `takeChangedAgents`.
+    private var changedProcesses: Set<Int> = []
     var cluster: Cluster { driver.world.cluster }
 
     init(_ driver: any WorldDriver) {
@@ -52,11 +58,17 @@ package final class Testbed {
         agents = driver.world.cluster.agents.map {
             Agent(name: $0.name, datacenter: $0.identity.datacenter, isServer: $0.identity.isServer)
         }
+        datacenters = Set(agents.map(\.datacenter)).sorted()
+        let clients = agents.enumerated().filter { !$0.element.isServer }.map(\.offset)
+        usualAgents = clients.isEmpty ? Array(agents.indices) : clients
         let previous = cluster.observer
         cluster.observer = { [weak self] observation in
             previous?(observation)
             switch observation {
-            case .became, .followed, .process, .restored: self?.changed()
+            case .process(let agent, _):
+                self?.changedProcesses.insert(agent)
+                self?.changed()
+            case .became, .followed, .restored: self?.changed()
             case .applied(let agent, _, _): self?.applied(at: agent)
             case .answered: if self?.watchesRequests == true { self?.changed() }
             case .saw, .asked, .fault: break
@@ -94,6 +106,12 @@ package final class Testbed {
 extension Testbed {
     package func phase(of agent: Int) -> (phase: AgentPhase, term: UInt64) { cluster.phase(of: cluster.agents[agent]) }
 
+    /// Returns the agents whose phase may have changed since the last call, in order.
+    package func takeChangedAgents() -> [Int] {
+        defer { changedProcesses = [] }
+        return changedProcesses.union(cluster.serverAgents.map(\.number)).filter(agents.indices.contains).sorted()
+    }
+
     /// The server that a client agent asks first; nil for a server.
     package func askedServer(of agent: Int) -> Int? { cluster.agents[agent].askedServer }
 
@@ -118,9 +136,12 @@ extension Testbed {
 
     /// The IDs of a service's instances whose checks all pass, in order.
     package func passing(_ service: String, in datacenter: String) -> [String] {
-        var watch = WatchSet()
-        let health = newestStore(of: datacenter)?.checkServiceNodes(service, watch: &watch)
-        return health?.value.filter(\.isPassing).map(\.service.id).sorted() ?? []
+        newestStore(of: datacenter)?.passingIDs(ofService: service) ?? []
+    }
+
+    /// The number of these instances. After a change, this is much faster than their list.
+    package func passingCount(_ service: String, in datacenter: String) -> Int {
+        newestStore(of: datacenter).map { $0.healthCache.passingCount(of: service, in: $0.catalog) } ?? 0
     }
 
     package func value(of key: String, in datacenter: String) -> String? {
@@ -143,10 +164,7 @@ extension Testbed {
     /// Returns the agents that a selector names. Without a selector, returns the client agents, or the servers if there
     /// are no client agents.
     package func agents(for selector: Selector?) -> [Int] {
-        guard let selector else {
-            let clients = agents.indices.filter { !agents[$0].isServer }
-            return clients.isEmpty ? Array(agents.indices) : clients
-        }
+        guard let selector else { return usualAgents }
         var aim = Aim(at: cluster.roster, random: SeededRandom(seed: seed))
         return (try? aim.agents(selector)) ?? []
     }

@@ -4,7 +4,8 @@ clients = 300
 
 given { register = "web"  instances = 50 }
 
-load "shop" { watchers = 300  service = "web" }
+load "shop"   { watchers = 300  service = "web" }
+load "config" { readers  = 10   keys    = "config/" }
 
 step { at = "5s"  crash    = "leader"  for       = "30s" }
 step { at = "6s"  register = "web"     instances = 5  times = 10  every = "1s" }

@@ -5,7 +5,8 @@ import FakeConsul
 /// A condition, read from its text: `errors of orders < 5%`.
 struct Condition: Sendable {
     enum Measure: String, CaseIterable, Sendable {
-        case leaders, errors, requests, slowest, outage, instances, backends, outdated, holders, elections, index, value
+        case leaders, errors, requests, slowest, outage, instances, missing, backends, outdated, holders, elections
+        case index, value
 
         /// The kind of name after `of`.
         var subject: Subject {
@@ -13,7 +14,7 @@ struct Condition: Sendable {
             case .leaders, .elections, .index: .none
             case .errors, .slowest, .outage: .perhapsLoad
             case .requests: .perhapsLoadOrPath
-            case .backends, .outdated, .holders: .load
+            case .missing, .backends, .outdated, .holders: .load
             case .instances: .service
             case .value: .key
             }
@@ -24,6 +25,7 @@ struct Condition: Sendable {
 
         /// The kinds of clients that it can be measured of; nil for all.
         var clients: [String]? {
+            if self == .missing { return ["registrars"] }
             let kinds = ["holders": ["lockers"], "backends": ["watchers", "resolvers"], "outdated": ["watchers"]]
             return kinds[rawValue].map { $0 + ["like"] }
         }
@@ -182,7 +184,8 @@ struct Condition: Sendable {
     func isCertain(toHold isExpected: Bool, in scenario: Scenario) -> Bool {
         guard case .number(let bound, let unit) = bound, measure != .leaders else { return false }
         let clients = load(in: scenario).map { Double(scenario.loads[$0].clients.count) }
-        let most = unit == .percent ? 100 : [.holders, .outdated].contains(measure) ? clients ?? .infinity : .infinity
+        let countsClients = [.holders, .outdated, .missing].contains(measure)
+        let most = unit == .percent ? 100 : countsClients ? clients ?? .infinity : .infinity
         let atLeast = bound <= 0, above = bound < 0, atMost = bound >= most, below = bound > most
         return switch comparison {
         case .less: isExpected ? below : atLeast

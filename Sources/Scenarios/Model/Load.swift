@@ -58,10 +58,10 @@ public enum Clients: Sendable {
     case writers(Int, keys: String, rate: Rate = .perSecond(1))
     /// Read the keys that writers write.
     case readers(Int, keys: String, rate: Rate = .perSecond(1), Consistency = .default)
-    /// Follow the instances of a service with blocking queries.
-    case watchers(Int, service: String)
-    /// Follow a key with blocking queries.
-    case keyWatchers(Int, key: String)
+    /// Follow the instances of a service with blocking queries. After each answer, they pause as the rate says.
+    case watchers(Int, service: String, rate: Rate = .perSecond(10))
+    /// Follow a key with blocking queries. After each answer, they pause as the rate says.
+    case keyWatchers(Int, key: String, rate: Rate = .perSecond(10))
     /// Take a lock, work under it, release it, and begin again.
     case lockers(Int, lock: String, holds: Duration = .seconds(10), ttl: Duration = .seconds(15))
     /// Register an instance each and send its heartbeats.
@@ -159,6 +159,8 @@ extension Clients: Formed {
     private static let service = Field<String>.text("service", "The service.")
     private static let rate = Field<Rate>.spelled(
         "rate", as: Rate.form, else: .perSecond(1), "How often each of them does it: 2/s, 10/m.")
+    private static let watchRate = Field<Rate>.spelled(
+        "rate", as: Rate.form, else: .perSecond(10), "How often each of them asks at most: 2/s, 10/m.")
 
     package static let forms = keyForms + serviceForms
 
@@ -173,8 +175,9 @@ extension Clients: Formed {
             make: { .readers($0, keys: $1, rate: $2, $3) }
         ) { if case .readers(let count, let keys, let rate, let how) = $0 { (count, keys, rate, how) } else { nil } },
         Form(
-            "watchers", "Follow a key", count("watchers"), .text("key", "The key."), make: { .keyWatchers($0, key: $1) }
-        ) { if case .keyWatchers(let count, let key) = $0 { (count, key) } else { nil } },
+            "watchers", "Follow a key", count("watchers"), .text("key", "The key."), watchRate,
+            make: { .keyWatchers($0, key: $1, rate: $2) }
+        ) { if case .keyWatchers(let count, let key, let rate) = $0 { (count, key, rate) } else { nil } },
         Form(
             "lockers", "Take a lock, work under it, release it, and begin again", count("lockers"),
             .text("lock", "The lock's key."),
@@ -186,9 +189,9 @@ extension Clients: Formed {
 
     private static let serviceForms: [Form<Clients>] = [
         Form(
-            "watchers", "Follow the instances of a service", count("watchers"), service,
-            make: { .watchers($0, service: $1) }
-        ) { if case .watchers(let count, let service) = $0 { (count, service) } else { nil } },
+            "watchers", "Follow the instances of a service", count("watchers"), service, watchRate,
+            make: { .watchers($0, service: $1, rate: $2) }
+        ) { if case .watchers(let count, let service, let rate) = $0 { (count, service, rate) } else { nil } },
         Form(
             "registrars", "Register an instance each and send its heartbeats", count("registrars"), service,
             .duration(
@@ -236,7 +239,7 @@ extension Clients: Formed {
     /// The service that they look for; nil for none.
     var service: String? {
         switch self {
-        case .watchers(_, let service), .resolvers(_, let service, _), .callers(_, let service, _, _, _),
+        case .watchers(_, let service, _), .resolvers(_, let service, _), .callers(_, let service, _, _, _),
             .like(_, _, let service):
             service
         case .writers, .readers, .keyWatchers, .lockers, .registrars: nil
@@ -254,8 +257,8 @@ extension Clients: Formed {
 
     var count: Int {
         switch self {
-        case .writers(let count, _, _), .readers(let count, _, _, _), .watchers(let count, _),
-            .keyWatchers(let count, _), .lockers(let count, _, _, _), .registrars(let count, _, _, _),
+        case .writers(let count, _, _), .readers(let count, _, _, _), .watchers(let count, _, _),
+            .keyWatchers(let count, _, _), .lockers(let count, _, _, _), .registrars(let count, _, _, _),
             .resolvers(let count, _, _), .callers(let count, _, _, _, _), .like(_, let count, _):
             count
         }

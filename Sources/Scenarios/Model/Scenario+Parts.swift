@@ -86,6 +86,7 @@ extension Step: Formed {
 /// - `leader elected`, `no leader`, both also `in dc2`
 /// - `errors of orders < 5%`, `requests of /v1/kv/* <= 100`, `requests of shop < 50/s`, `slowest of orders < 2s`
 /// - `outage of orders < 8s`: the longest time for which any client of the load got no good answer
+/// - `missing of web = 0`: the registrars of the load that have no passing instance
 /// - `instances of web >= 2`, `outdated of shop = 0`, `holders of jobs <= 1`, `value of config/color = "blue"`
 public struct Expect: Sendable {
     /// When it begins to count: a time since the story began.

@@ -5,18 +5,26 @@ import FakeConsul
 /// A simulated client, which sends one request after the other.
 final class Client {
     /// The latest answer to a client's watch.
-    enum Sight: Equatable {
+    enum Sight: Hashable {
         case nothing
         case instances([String])
         case addresses(Int)
         case value(String?)
     }
 
+    /// What a client knows. Clients that know the same are judged together.
+    struct Knowledge: Hashable {
+        let datacenter: String
+        var sight = Sight.nothing
+        /// True if the latest list of instances was empty, and the client goes on with the one before.
+        var distrustsList = false
+    }
+
     let load: Int
     let number: Int
     let habit: Load.Habit?
     private let agent: Int
-    let datacenter: String
+    var datacenter: String { knowledge.datacenter }
     private let isElsewhere: Bool
     private let token: String
     /// The client's name in the journal: that of its load.
@@ -26,11 +34,13 @@ final class Client {
     unowned let run: RunningScenario
     var random: SeededRandom
 
-    var sight = Sight.nothing { didSet { if sight != oldValue { run.testbed.changed() } } }
+    private(set) var knowledge: Knowledge { didSet { if knowledge != oldValue { run.learned(self, after: oldValue) } } }
+    var sight: Sight {
+        get { knowledge.sight }
+        set { knowledge.sight = newValue }
+    }
     /// The addresses of the instances that the client knows, for calls.
     var targets: [String] = []
-    /// True if the latest list of instances was empty, and the client goes on with the one before.
-    private(set) var distrustsList = false { didSet { if distrustsList != oldValue { run.testbed.changed() } } }
     /// The client's session, and since when it is certain that it exists.
     var session = (id: "", since: Duration.zero)
     /// True while the client believes that it holds its lock.
@@ -54,8 +64,8 @@ final class Client {
         self.load = load
         self.agent = agent
         let own = run.testbed.agents[agent].datacenter
-        datacenter = description.datacenter ?? own
-        isElsewhere = datacenter != own
+        knowledge = Knowledge(datacenter: description.datacenter ?? own)
+        isElsewhere = knowledge.datacenter != own
         self.run = run
         (habit, name) = (description.habit, description.name)
         isCaller = if case .callers = description.clients { true } else { false }
@@ -73,8 +83,9 @@ final class Client {
             begin(rate.interval) { [self] in write(to: folder, of: count, 0, rate) }
         case .readers(let count, let folder, let rate, let consistency):
             begin(rate.interval) { [self] in read(from: folder, of: count, rate, consistency) }
-        case .watchers(_, let service): begin(.seconds(1)) { [self] in watch(service: service, from: 0) }
-        case .keyWatchers(_, let key): begin(.seconds(1)) { [self] in watch(key: key, from: 0) }
+        case .watchers(_, let service, let rate):
+            begin(.seconds(1)) { [self] in watch(service: service, from: 0, rate) }
+        case .keyWatchers(_, let key, let rate): begin(.seconds(1)) { [self] in watch(key: key, from: 0, rate) }
         case .lockers(_, let key, let time, let ttl):
             let job = Job(lock: key, lasts: time, ttl: ttl)
             begin(.seconds(1)) { [self] in openSession(for: job) }
@@ -181,32 +192,31 @@ final class Client {
 
     // MARK: Watches
 
-    func watch(service: String, from index: UInt64) {
+    func watch(service: String, from index: UInt64, _ rate: Rate = .perSecond(10)) {
         let path = "/v1/health/service/" + PercentEncoding.encodePath(service) + "?passing&"
-        follow(path, from: index, fine: [200]) { [self] answer in
+        follow(path, from: index, fine: [200], rate) { [self] answer in
             let (found, addresses) = run.instances(in: answer)
             // A service that is gone all at once is more often Consul's mistake than true.
             if found.isEmpty, habit != .trustsEmptyList, case .instances(let known) = sight, !known.isEmpty {
-                return distrustsList = true
+                return knowledge.distrustsList = true
             }
-            distrustsList = false
-            sight = .instances(found)
+            knowledge = Knowledge(datacenter: datacenter, sight: .instances(found))
             targets = addresses
         } next: { [self] in
-            watch(service: service, from: $0)
+            watch(service: service, from: $0, rate)
         }
     }
 
-    private func watch(key: String, from index: UInt64) {
-        follow(Self.path(of: key) + "?raw&", from: index, fine: [200, 404]) { [self] answer in
+    private func watch(key: String, from index: UInt64, _ rate: Rate) {
+        follow(Self.path(of: key) + "?raw&", from: index, fine: [200, 404], rate) { [self] answer in
             sight = .value(answer.status == 200 ? answer.text : nil)
         } next: { [self] in
-            watch(key: key, from: $0)
+            watch(key: key, from: $0, rate)
         }
     }
 
     private func follow(
-        _ target: String, from index: UInt64, fine: Set<Int>, see: @escaping (HTTPAnswer) -> Void,
+        _ target: String, from index: UInt64, fine: Set<Int>, _ rate: Rate, see: @escaping (HTTPAnswer) -> Void,
         next: @escaping (UInt64) -> Void
     ) {
         let sent = run.now
@@ -217,7 +227,7 @@ final class Client {
             // An answer that comes at once and brings nothing new is as good as an error.
             if answer.index <= index, index > 0, run.now - sent < .seconds(1) { failures += 1 }
             let isBack = answer.index < index && habit != .ignoresIndex
-            rest(.milliseconds(100)) { next(isBack ? 0 : max(index, answer.index)) }
+            rest(rate.interval) { next(isBack ? 0 : max(index, answer.index)) }
         }
     }
 

@@ -42,8 +42,8 @@ struct ExpectationCheck {
         case .within(let limit):
             let holds = measure(expected, run)
             let since = falseSince ?? run.now
+            longest = max(longest, run.now - since)
             if holds {
-                longest = max(longest, run.now - since)
                 falseSince = nil
                 return
             }
@@ -147,17 +147,21 @@ extension RunningScenario {
             tally.read(requests, of: load)
             return compare(condition, requestNumber(condition, tally))
         case .leaders:
-            let all = condition.datacenter.map { [$0] } ?? Set(testbed.agents.map(\.datacenter)).sorted()
+            let all = condition.datacenter.map { [$0] } ?? testbed.datacenters
             let leaderless = all.filter { testbed.leader(of: $0) == nil }
             let found = leaderless.isEmpty ? "a leader" : "no leader in " + leaderless.joined(separator: ", ")
             guard case .number(let bound, _) = condition.bound else { break }
             return ConditionState(holds: condition.comparison.holds(leaderless.isEmpty ? 1 : 0, bound), found: found)
-        case .instances: return compare(condition, testbed.passing(condition.subject, in: datacenter).count)
+        case .instances: return compare(condition, testbed.passingCount(condition.subject, in: datacenter))
+        case .missing:
+            guard let load, case .registrars(let count, let service, _, _) = scenario.loads[load].clients else { break }
+            let passing = testbed.datacenters.reduce(0) { $0 + testbed.passingCount(service, in: $1) }
+            return compare(condition, max(0, count - passing))
         case .elections: return compare(condition, timeline.elections(in: datacenter))
         case .index: return compare(condition, Int(clamping: testbed.index(of: datacenter)))
-        case .holders: return compare(condition, clients(of: load).count { $0.holdsLock && !$0.isStopped })
-        case .backends: return compare(condition, clients(of: load).map(backends).min() ?? 0)
-        case .outdated: return compare(condition, outdated(load))
+        case .holders: return compare(condition, clients.count { $0.load == load && $0.holdsLock && !$0.isStopped })
+        case .backends: return compare(condition, knowledge[load ?? -1]?.keys.map(backends).min() ?? 0)
+        case .outdated: return compare(condition, load.map(outdated) ?? 0)
         }
         return ConditionState(holds: false, found: "")
     }
@@ -195,9 +199,7 @@ extension RunningScenario {
         return ConditionState(holds: condition.comparison.holds(measured, bound), found: found)
     }
 
-    private func clients(of load: Int?) -> [Client] { clients.filter { $0.load == load } }
-
-    private func backends(_ client: Client) -> Int {
+    private func backends(_ client: Client.Knowledge) -> Int {
         switch client.sight {
         case .instances(let found): found.count
         case .addresses(let count): count
@@ -206,19 +208,17 @@ extension RunningScenario {
     }
 
     /// The number of clients that have not seen the latest state of what they follow.
-    private func outdated(_ load: Int?) -> Int {
-        var truths: [String: Client.Sight] = [:]
-        return clients(of: load).count { client in
-            guard let truth = truths[client.datacenter] ?? truth(for: client) else { return false }
-            truths[client.datacenter] = truth
-            return client.distrustsList ? truth != .instances([]) : client.sight != truth
+    private func outdated(_ load: Int) -> Int {
+        (knowledge[load] ?? [:]).reduce(0) { sum, group in
+            guard let truth = truth(for: group.key, of: load) else { return sum }
+            return sum + (truth == (group.key.distrustsList ? .instances([]) : group.key.sight) ? 0 : group.value)
         }
     }
 
     /// The state that a client should see; nil if it watches nothing.
-    private func truth(for client: Client) -> Client.Sight? {
-        switch scenario.loads[client.load].clients {
-        case .watchers(_, let service): .instances(testbed.passing(service, in: client.datacenter))
+    private func truth(for client: Client.Knowledge, of load: Int) -> Client.Sight? {
+        switch scenario.loads[load].clients {
+        case .watchers(_, let service, _): .instances(testbed.passing(service, in: client.datacenter))
         case .like(_, _, let service):
             // Other clients follow something else.
             if case .instances = client.sight {
@@ -226,7 +226,7 @@ extension RunningScenario {
             } else {
                 nil
             }
-        case .keyWatchers(_, let key): .value(testbed.value(of: key, in: client.datacenter))
+        case .keyWatchers(_, let key, _): .value(testbed.value(of: key, in: client.datacenter))
         default: nil
         }
     }

@@ -55,7 +55,7 @@ struct ResolvedScenario {
     var watchedData: Testbed.WatchedData {
         let watchesKeys = scenario.loads.contains { if case .keyWatchers = $0.clients { true } else { false } }
         if !watched.isDisjoint(with: [.index, .value]) || watchesKeys && watched.contains(.outdated) { return .all }
-        return watched.isDisjoint(with: [.instances, .outdated]) ? .none : .catalog
+        return watched.isDisjoint(with: [.instances, .missing, .outdated]) ? .none : .catalog
     }
 
     /// - Throws: `SettingError` with the path of the field that is wrong, such as `step[2].after`.

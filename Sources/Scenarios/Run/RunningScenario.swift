@@ -12,6 +12,8 @@ package final class RunningScenario {
     let testbed: Testbed
 
     private(set) var clients: [Client] = []
+    /// For each load, the number of clients that know the same.
+    private(set) var knowledge: [Int: [Client.Knowledge: Int]] = [:]
     private var lastList = (body: [UInt8](), ids: [String](), addresses: [String]())
     /// The requests of all simulated clients, and their answers, in order.
     private(set) var requests: [RequestEvent] = []
@@ -86,6 +88,13 @@ package final class RunningScenario {
         return now
     }
 
+    func learned(_ client: Client, after old: Client.Knowledge) {
+        let left = (knowledge[client.load]?[old] ?? 0) - 1
+        knowledge[client.load]?[old] = left > 0 ? left : nil
+        knowledge[client.load]?[client.knowledge, default: 0] += 1
+        testbed.changed()
+    }
+
     func lockChanged(_ client: Client) {
         timeline.lockChanged(of: client, scenario.loads[client.load], at: max(now, .zero))
         testbed.changed()
@@ -99,6 +108,7 @@ package final class RunningScenario {
         for client in 0..<load.clients.count {
             let client = Client(client, of: number, at: agents[client % agents.count], in: self)
             clients.append(client)
+            knowledge[number, default: [:]][client.knowledge, default: 0] += 1
             client.start(load.clients)
         }
         guard now >= .zero else { return }

@@ -18,7 +18,10 @@ extension Scenario {
             progress(done)
             let batch = (0..<Self.batch).compactMap { _ in seeds.next() }
             if batch.isEmpty { break }
-            for run in Threads.map(batch, { seed in Result { () throws(SettingError) in try self.run(seed: seed) } }) {
+            let runs = Threads.map(batch, bytesEach: leastMemory) { seed in
+                Result { () throws(SettingError) in try self.run(seed: seed) }
+            }
+            for run in runs {
                 last = try run.get()
                 if !last.holds { return last }
             }

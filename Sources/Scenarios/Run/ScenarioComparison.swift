@@ -7,18 +7,20 @@ package struct ScenarioComparison: Sendable {
     /// The fields that differ.
     private let names: [String]
     /// What is measured.
-    private let titles: [String]
+    private let columns: [(title: String, unit: Unit)]
+    private var titles: [String] { columns.map(\.title) }
+    private enum Unit { case percent, milliseconds, count }
     private let rows: [(values: [String], runs: [Figures])]
 
     /// The numbers of one run that people compare.
     private struct Figures: Sendable {
-        /// The share of each load's requests that failed, in percent; then the longest outage in milliseconds,
-        /// and the number of requests.
+        /// A number for each column.
         let numbers: [Double]
         /// The first thing that broke; nil if everything held.
         let complaint: String?
 
-        init(_ run: ScenarioRun) {
+        /// - Parameter awaited: the numbers of the expectations that have a column.
+        init(_ run: ScenarioRun, awaited: [Int]) {
             let tallies = run.scenario.loads.indices.map { load in
                 var tally = Tally(from: 0)
                 tally.read(run.requests, of: load)
@@ -26,10 +28,10 @@ package struct ScenarioComparison: Sendable {
             }
             // Blocking queries have no answer for minutes, even if all is well.
             let outages = zip(run.scenario.loads, tallies).map { $0.clients.block ? .zero : $1.outage(at: run.lasted) }
-            numbers =
-                tallies.map { 100 * Double($0.errors) / Double(max(1, $0.answers)) } + [
-                    Double((outages.max() ?? .zero).milliseconds), Double(run.questions),
-                ]
+            let waits = awaited.map { run.checks[$0].longest }
+            let shares = tallies.map { 100 * Double($0.errors) / Double(max(1, $0.answers)) }
+            let times = ([outages.max() ?? .zero] + waits).map { Double($0.milliseconds) }
+            numbers = shares + times + [Double(run.questions)]
             complaint = run.holds ? nil : run.failures.first ?? run.outcome.rawValue
         }
     }
@@ -47,7 +49,14 @@ package struct ScenarioComparison: Sendable {
                 "these are \(Int(exactly: count.rounded()) ?? .max) runs; the most are \(Int(Self.mostRuns))")
         }
         names = variations.map(\.name)
-        titles = scenario.loads.map { $0.name + " failed" } + ["outage", "requests to Consul"]
+        let awaited = scenario.expectations.enumerated().compactMap { number, expectation in
+            if case .that(let text, within: _?) = expectation.claim { (number: number, text: text) } else { nil }
+        }
+        let times = ["outage"] + awaited.map { "until " + $0.text }
+        columns =
+            scenario.loads.map { ($0.name + " failed", Unit.percent) } + times.map { ($0, Unit.milliseconds) } + [
+                ("requests to Consul", Unit.count)
+            ]
         let combinations = variations.reduce([[String]]([[]])) { all, next in
             all.flatMap { values in next.values.map { values + [$0] } }
         }
@@ -58,12 +67,15 @@ package struct ScenarioComparison: Sendable {
             try scenarios.last?.check()
         }
         let jobs = scenarios.flatMap { scenario in seeds.map { (scenario, $0) } }
+        let memory = scenarios.map(\.leastMemory).max() ?? 0
         var runs: [Figures] = []
         while runs.count < jobs.count {
             progress(Double(runs.count) / Double(jobs.count))
             let batch = Array(jobs[runs.count..<min(jobs.count, runs.count + Self.batch)])
-            let results = Threads.map(batch) { scenario, seed in
-                Result { () throws(SettingError) in Figures(try scenario.run(seed: seed)) }
+            let results = Threads.map(batch, bytesEach: memory) { scenario, seed in
+                Result { () throws(SettingError) in
+                    Figures(try scenario.run(seed: seed), awaited: awaited.map(\.number))
+                }
             }
             for result in results { runs.append(try result.get()) }
         }
@@ -94,10 +106,10 @@ package struct ScenarioComparison: Sendable {
     }
 
     private func text(_ value: Double, _ number: Int) -> String {
-        switch titles.count - number {
-        case 1: "\(Int(value))"
-        case 2: ScenarioRun.time(.milliseconds(Int(value)))
-        default: value.short + "%"
+        switch columns[number].unit {
+        case .count: "\(Int(value))"
+        case .milliseconds: ScenarioRun.time(.milliseconds(Int(value)))
+        case .percent: value.short + "%"
         }
     }
 

@@ -145,9 +145,21 @@ extension Scenario {
     package func check() throws(SettingError) { _ = try start(on: makeTestbed(seed: 1)) { _ in } }
 
     func makeTestbed(seed: UInt64, recording: RecordingTarget? = nil) throws(SettingError) -> Testbed {
-        try located { () throws(SettingError) in
+        if let shortage = Memory.shortage(of: leastMemory) { throw SettingError(shortage) }
+        return try located { () throws(SettingError) in
             try Testbed(simulation: shape, configuration: settings, seed: seed, recording: recording)
         }
+    }
+
+    /// The bytes that a run needs at least.
+    var leastMemory: Int {
+        let counts = datacenters.split { ",=+".contains($0) }.compactMap { UInt16($0) }
+        let agents = datacenters.isEmpty ? servers &+ clients : counts.reduce(0) { $0 + Int($1) }
+        let registered = (given.map { ($0.action, 1) } + steps.map { ($0.action, $0.times) }).map { action, times in
+            if case .register(_, let count, _) = action { Double(count) * Double(times) } else { 0.0 }
+        }
+        let clients = loads.reduce(0) { $0 + Double($1.clients.count) }
+        return Memory.least(agents: agents, instancesAndClients: registered.reduce(clients, +))
     }
 
     /// The settings of the cluster, as in the stanza `simulation`.
@@ -196,6 +208,9 @@ struct Timeline {
     private var electionCounts: [String: Int] = [:]
     /// Two leaders in one term; nil if there was never such a thing.
     private(set) var flaw: String?
+    /// With more agents, the picture shows only twice a second which server each one asks.
+    private static let mostAgentsInDetail = 128
+    private var nextFullLook = Duration.zero
 
     init(_ testbed: Testbed) {
         agents = testbed.agents
@@ -203,7 +218,11 @@ struct Timeline {
     }
 
     mutating func look(at testbed: Testbed, _ now: Duration) {
-        for agent in agents.indices {
+        var changed = testbed.takeChangedAgents()
+        if agents.count <= Self.mostAgentsInDetail || now >= nextFullLook {
+            (changed, nextFullLook) = (Array(agents.indices), now + .milliseconds(500))
+        }
+        for agent in changed {
             let (phase, term) = testbed.phase(of: agent), server = testbed.askedServer(of: agent)
             if let last = states[agent].last, last.phase == phase, last.term == term, last.server == server { continue }
             states[agent].append(State(since: now, phase: phase, term: term, server: server))

@@ -62,6 +62,9 @@ struct Mutation: Sendable {
         .adding(#"config { performance { raft_multiplier = 5 } }"#, to: "leader-loss"),
         .replacing(#"ttl = "10s" }"#, in: "lock-holder-dies", with: #"ttl = "10s"  habit = "keeps a lost lock" }"#),
         .replacing(#"extend-cache"#, in: "lost-datacenter-link", with: #"deny"#),
+        .replacing(
+            #"ttl = "30s" }"#, in: "mass-registration", with: #"ttl = "30s"  habit = "registers once" }  lasts = "6m""#),
+        .replacing(#"for = "30s""#, in: "mass-restart", with: #"for = "3m""#),
         .adding(#"config { performance { raft_multiplier = 5 } }"#, to: "one-way-partition"),
         .adding(#"config { performance { raft_multiplier = 10 } }"#, to: "power-loss"),
         .replacing(#"consistency = "stale""#, in: "quorum-loss", with: #"consistency = "default""#),

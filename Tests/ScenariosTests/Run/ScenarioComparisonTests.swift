@@ -35,6 +35,23 @@ struct ScenarioComparisonTests {
         expect(outages[0] < 10 && outages[2] > 20, "\(table)")
     }
 
+    @Test func table_showsHowLongAnExpectationWasFalse() throws {
+        let scenario = try Scenario(named: "mass-restart")
+        let variation = try Variation("for=1s,30s", in: scenario)
+        let table = try ScenarioComparison(scenario, [variation], seeds: 1...1) { _ in }.table
+        expectEqual(table[0][3], "until missing of web = 0")
+        expectEqual(table[1][3], "0.0s")
+        expect(Double(table[2][3].dropLast()) ?? 0 > 15, "\(table)")
+    }
+
+    @Test func watchers_askLessOften_withALowerRate() throws {
+        let scenario = try Scenario(named: "flapping-service")
+        let variation = try Variation("rate=10/s,4/m", in: scenario)
+        let table = try ScenarioComparison(scenario, [variation], seeds: 1...1) { _ in }.table
+        let requests = try table.dropFirst().map { try require(Int($0[4])) }
+        expect(requests[0] > 4 * requests[1], "\(table)")
+    }
+
     @Test func manySeeds_haveAMedianAndAWorst() throws {
         let table = try Self.table("writers=1,3", seeds: 1...3)
         expectEqual(table.count, 3)

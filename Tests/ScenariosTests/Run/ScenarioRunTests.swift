@@ -24,6 +24,13 @@ struct ScenarioRunTests {
         expect(runs[0].trace != runs[2].trace)
     }
 
+    @Test func scenario_isRefused_whenItNeedsMoreMemoryThanThereIs() throws {
+        let steps = #"step { register = "web"  instances = 100000  times = 10000  every = "1s" }"#
+        let scenario = try Scenario(parsing: steps)
+        let error = #expect(throws: SettingError.self) { try scenario.run() }
+        expectEqual(error?.reason.contains("MB. Simulate fewer agents, clients or instances, or "), true)
+    }
+
     @Test func brokenExpectation_isReported_withTheShortestScenario() throws {
         let scenario = Self.loss(errors: "1")
         let run = try scenario.run(seed: 1)

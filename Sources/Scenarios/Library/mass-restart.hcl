@@ -1,0 +1,9 @@
+about   = "Client agents are killed in quick succession, and each is down for 30 seconds. Their services vanish, and return by themselves."
+servers = 3
+clients = 20
+
+load "web" { registrars = 20  service = "web"  ttl = "3m" }
+
+step { at = "5s"  crash = "client"  for = "30s"  times = 20  every = "500ms" }
+
+expect { that = "missing of web = 0"  within = "2m" }
