@@ -22,8 +22,10 @@ struct LiveExamTests {
                 try await Task.sleep(for: .milliseconds(10))
             }
         }
-        // On a busy machine, the program may get no thread for a second.
-        exam.situations = [try Scenario(parsing: "servers = 1\nlasts = \"5s\"", name: "longer.hcl")]
+        exam.situations = [short]
+        // A busy machine slows the program down, so the limits are far below its pace.
+        let rule = try require(exam.rules.firstIndex { $0.name == "asks too often" })
+        (exam.rules[rule].weak, exam.rules[rule].bad) = (10, 20)
         let report = try await exam.run()
         expectEqual(report.flaws.map(\.rule.name), ["asks too often"], "\(report)")
         expect(!report.isPassed)
