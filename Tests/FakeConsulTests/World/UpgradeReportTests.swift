@@ -63,6 +63,18 @@ struct UpgradeReportTests {
         expect("\(report)".contains("PUT /v1/event/fire/deploy (3 times): 200, now 413: "), "\(report)")
     }
 
+    @Test func hourWithBothReleases_hasFindingsOfItsOwn() throws {
+        let recorded = try RecordedWorld(#"simulation { consul_version = "1.22" }"#, seed: 1)
+        recorded.send("PUT", "/v1/config", #"{"Kind":"service-defaults","Name":"web","MaxRequestHeadersKB":96}"#)
+        recorded.send("GET", "/v1/config/service-defaults/web")
+        recorded.send("PUT", "/v1/config", #"{"Kind":"service-defaults","Name":"dns","Protocol":"udp"}"#)
+        let parts = try "\(report(recorded))".components(separatedBy: "During the upgrade, at an agent with ")
+        try #require(parts.count == 3, "\(parts)")
+        expect(parts[1].hasPrefix("1.22.0 while the leader has 1.16.4"), "\(parts[1])")
+        expect(parts[1].contains("web: the answer no longer has `MaxRequestHeadersKB`"), "\(parts[1])")
+        expect(parts[2].contains("PUT /v1/config: 200, now 500: invalid value for protocol: udp"), "\(parts[2])")
+    }
+
     /// With another seed, every ID is another one.
     @Test func clients_useTheIDsOfTheirOwnRun() throws {
         var recording = try Recording(recordOrdinaryProgram("servers = 3").bytes)
