@@ -442,6 +442,104 @@ def refused(servers, name, number, reason, *flags):
     stranger.kill()
 
 
+def longest_gap(servers, action):
+    """Returns the most seconds between two writes at one of the servers, until a second after the action."""
+    gaps, is_over = [], threading.Event()
+
+    def write(server):
+        last = time.monotonic()
+        while not is_over.wait(0.05):
+            is_written = server.ask("PUT", "/v1/kv/gap", "x")[0] == 200
+            gaps.append(time.monotonic() - last)
+            last = time.monotonic() if is_written else last
+
+    writers = [threading.Thread(target=write, args=(server,), daemon=True) for server in servers]
+    for writer in writers:
+        writer.start()
+    action()
+    time.sleep(1)
+    is_over.set()
+    for writer in writers:
+        writer.join()
+    return max(gaps)
+
+
+def upgrade():
+    """Servers go from 1.16 to 1.22 in the ways that were measured with real ones (docs/upgrades.md)."""
+    flags = ["-server", "-bootstrap-expect=3", "-sim-consul-version=1.16"]
+    first, second, third = servers = [Process("old-%d" % n, n, *flags) for n in (1, 2, 3)]
+
+    def lead(server):
+        wait("all servers are members", lambda: are_members(servers), 60)
+        transfer = "/v1/operator/raft/transfer-leader?id=" + server.get("/v1/agent/self")["Config"]["NodeID"]
+
+        def leads():
+            leader = server.get("/v1/status/leader") or ""
+            return (True, "") if leader.startswith(server.address + ":") else (False, server.ask("POST", transfer))
+
+        wait("%s leads" % server.name, leads)
+
+    def freeze():
+        third.process.send_signal(signal.SIGSTOP)
+        time.sleep(8)
+
+    def leave():
+        first.is_killed = True
+        first.ask("PUT", "/v1/agent/leave", timeout=30)
+        first.process.wait(30)
+
+    def start_as_new(server):
+        server.command[-1] = "-sim-consul-version=1.22"
+        server.start()
+
+    lead(first)
+    gaps = [longest_gap([first, second], freeze)]
+    third.process.send_signal(signal.SIGCONT)
+    lead(first)
+    gaps.append(longest_gap([second, third], leave))
+    start_as_new(first)
+    facts = "writes paused for %.1f s with a frozen follower, and for %.1f s when the leader left" % tuple(gaps)
+    if max(gaps) > 6:
+        raise Failure(facts)
+    print("several processes: " + facts)
+
+    lead(second)
+    second.must("PUT", "/v1/kv/polled", "x")
+    path = "/v1/kv/polled?raw&index=%d" % second.get("/v1/kv/polled")[0]["ModifyIndex"]
+    answers = []
+    polls = [threading.Thread(target=lambda s=server: answers.append(s.ask("GET", path))) for server in (first, third)]
+    for poll in polls:
+        poll.start()
+    time.sleep(2)
+    second.is_killed = True
+    second.process.terminate()
+    for poll in polls:
+        poll.join()
+    if (200, "x") not in answers:
+        raise Failure("blocking queries did not return unchanged at the leader's SIGTERM: %s" % answers)
+    second.process.wait()
+    start_as_new(second)
+    wait("all servers are members", lambda: are_members(servers), 60)
+    for server in servers:
+        server.kill()
+        server.process.wait()
+
+
+def rollback(name, born, status):
+    """A single server goes to 1.22, then to 1.16. Its key has this status then."""
+    server = Process(name, 11, "-server", "-bootstrap-expect=1", "-sim-consul-version=" + born, joins=False)
+    server.must("PUT", "/v1/kv/a", "x")
+    for release, wanted in (("1.22", 200), ("1.16", status)):
+        server.kill()
+        server.process.wait()
+        server.command[-1] = "-sim-consul-version=" + release
+        server.start()
+        wait("%s answers %d with %s" % (name, wanted, release), lambda: (
+            server.ask("GET", "/v1/kv/a")[0] == wanted, server.ask("GET", "/v1/kv/a")))
+    server.kill()
+    server.process.wait()
+
+
 def cluster_states():
     """What each running process shows of the simulated cluster."""
     for process in Process.all:
@@ -455,6 +553,9 @@ def cluster_states():
 def run():
     joined_by_hand()
     each_elected_itself()
+    upgrade()
+    rollback("born-old", "1.16", 200)
+    rollback("born-new", "1.22", 404)
     servers = [Process("server-%d" % n, n, "-server", "-bootstrap-expect=3") for n in (1, 2, 3)]
     wait("all servers name the same leader", lambda: are_members(servers), 30)
     writer = Writer(servers)
