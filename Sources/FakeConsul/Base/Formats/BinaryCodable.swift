@@ -161,6 +161,19 @@ extension Instant: BinaryCodable {
     init(from reader: inout BinaryReader) throws(FormatError) { self.init(nanoseconds: try reader.value()) }
 }
 
+extension VirtualClock: BinaryCodable {
+    func write(to writer: inout BinaryWriter) { writer.values(outside, inside, rate) }
+
+    init(from reader: inout BinaryReader) throws(FormatError) {
+        self.init(outside: try reader.value(), inside: try reader.value())
+        guard let rate: Double = try reader.value() else {
+            pause(at: outside)
+            return
+        }
+        if Self.rates.contains(rate) { resume(at: outside, rate: rate) }
+    }
+}
+
 extension Optional: BinaryCodable where Wrapped: BinaryCodable {
     func write(to writer: inout BinaryWriter) {
         writer.value(self != nil)

@@ -56,8 +56,8 @@ struct VirtualClock: Sendable {
     /// Virtual seconds per real second; nil while paused.
     private(set) var rate: Double?
     /// A real time and the matching virtual time.
-    private var outside: Instant
-    private var inside: Instant
+    private(set) var outside: Instant
+    private(set) var inside: Instant
 
     /// Makes a clock that runs as fast as real time.
     init(outside now: Instant, inside time: Instant) {
@@ -95,14 +95,5 @@ struct VirtualClock: Sendable {
     mutating func advance(by duration: Duration, at now: Instant) {
         inside = time(at: now) + duration
         outside = now
-    }
-}
-
-extension VirtualClock: BinaryRecord {
-    init() { self.init(outside: Instant(nanoseconds: 0), inside: Instant(nanoseconds: 0)) }
-
-    mutating func fields(_ io: inout some BinaryFields) {
-        io(&rate, &outside, &inside)
-        rate = rate.map { Self.rates.contains($0) ? $0 : 1 }
     }
 }
