@@ -4,6 +4,7 @@
 #     docker build -t fake-consul .             # takes ten to fifteen minutes on two cores
 #     docker run --name consul -p 8500:8500 fake-consul
 #     docker exec consul fake-consul sim status
+#     docker build -t hashicorp/consul:2.0 --build-arg CONSUL_VERSION=2.0 .     # answers as that release
 
 # The oldest Ubuntu that Swift supports, so that the binary also runs on older systems.
 FROM swift:6.3-jammy AS build
@@ -23,5 +24,8 @@ VOLUME /consul/data
 EXPOSE 8300 8301 8301/udp 8302 8302/udp 8500 8600 8600/udp
 # The control address. Other machines can reach it only with -sim-addr and a token.
 EXPOSE 8400
+# An image cannot see its tag, so the build names the release. Empty for the default one.
+ARG CONSUL_VERSION=
+ENV CONSUL_SIM_CONSUL_VERSION=$CONSUL_VERSION
 ENTRYPOINT ["docker-entrypoint.sh"]
 CMD ["agent", "-dev", "-client", "0.0.0.0"]

@@ -9,13 +9,15 @@ import os
 import re
 import shlex
 import shutil
+import string
 import subprocess
 import time
 
 import yaml
 
-IGNORED = {"image", "build", "ports", "container_name", "restart"}
-KNOWN = {"entrypoint", "command", "environment", "user", "hostname", "volumes", "depends_on", "healthcheck", "x-ends"}
+IGNORED = {"image", "ports", "container_name", "restart"}
+KNOWN = {"build", "entrypoint", "command", "environment", "user", "hostname", "volumes", "depends_on", "healthcheck",
+         "x-ends"}
 PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 MOUNT = """
 files=$1; hostname "$2"; user=$3; shift 3
@@ -47,6 +49,13 @@ def pairs(environment):
     return {name: str(value).replace("$$", "$") for name, value in (environment or {}).items() if value is not None}
 
 
+def built_variables(image, service):
+    """The variables that the Dockerfile sets, with the service's build arguments."""
+    build = service.get("build")
+    arguments = {**pairs([image["ARG"]]), **pairs(build.get("args") if isinstance(build, dict) else None)}
+    return pairs([string.Template(image["ENV"]).substitute(arguments)])
+
+
 class Container:
     """A running service of a compose file."""
 
@@ -55,7 +64,8 @@ class Container:
         number = next(numbers)
         self.service, self.name, self.address = service, name, f"10.1.{number // 250}.{number % 250 + 1}"
         self.hostname = service.get("hostname", name)
-        self.environment = {"PATH": PATH, "HOSTNAME": self.hostname, **pairs(service.get("environment"))}
+        self.environment = {"PATH": PATH, "HOSTNAME": self.hostname, **built_variables(image, service),
+                            **pairs(service.get("environment"))}
         self.files, self.network = f"/run/{number}", f"/run/netns/{number}"
         for folder in ("upper/etc", "work", "root"):
             os.makedirs(f"{self.files}/{folder}")

@@ -142,3 +142,8 @@ no-command:
 foreign-user:
   user: "1234:1234"
   x-ends: { status: 1, log: "peration not permitted" }
+---
+# An image for one release, as the release workflow builds it
+consul:
+  build: { context: ., args: { CONSUL_VERSION: "2.0" } }
+  healthcheck: { test: "consul members | grep -q ' 2.0.0 ' && consul version | grep -q v2.0.0" }

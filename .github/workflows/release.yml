@@ -9,6 +9,10 @@ on:
 
 permissions: {}
 
+env:
+  # Each gets an image that answers as that release.
+  CONSUL_VERSIONS: "1.16 1.17 1.18 1.19 1.20 1.21 1.22 2.0 2.1"
+
 defaults:
   run:
     shell: bash
@@ -44,6 +48,11 @@ jobs:
         run: |
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$TOKEN"
           docker push "$image"
+          # These builds take everything but a variable from the cache.
+          for consul in $CONSUL_VERSIONS; do
+            docker build --build-arg "CONSUL_VERSION=$consul" --tag "$image-consul-$consul" .
+            docker push "$image-consul-$consul"
+          done
       - uses: actions/upload-artifact@v6
         with:
           name: linux-${{ matrix.machine }}
@@ -94,6 +103,11 @@ jobs:
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$TOKEN"
           docker buildx imagetools create --tag "$image:$version" --tag "$image:latest" \
             "$image:$version-x86_64" "$image:$version-aarch64"
+          # Our own versions have three numbers, so a tag with two is always a release of Consul.
+          for consul in $CONSUL_VERSIONS; do
+            docker buildx imagetools create --tag "$image:$consul" --tag "$image:$version-consul-$consul" \
+              "$image:$version-x86_64-consul-$consul" "$image:$version-aarch64-consul-$consul"
+          done
 
   github:
     needs: [linux, macos]
