@@ -24,14 +24,17 @@ struct ContractCase: Sendable, CustomTestStringConvertible {
     ).standardized
 
     /// The releases of which answers were recorded.
-    static let releases = ["1.16", "1.22"]
+    static let releases = ["1.16", "1.22", "2.0"]
 
-    /// Every case of the areas, by name. A newer release has some recordings of its own, and shares the others.
+    /// Every case of the areas, by name. A newer release has some recordings of its own, and shares the others with
+    /// the release before.
     static func all(in areas: [String], of releases: [String] = releases) -> [ContractCase] {
         releases.flatMap { release in
             areas.flatMap { area -> [ContractCase] in
                 let common = files(in: "contract/\(area)")
-                let own = files(in: "contract/versions/\(release)/\(area)")
+                let own = Self.releases.filter { ConsulRelease($0)! <= ConsulRelease(release)! }.reduce([:]) {
+                    $0.merging(files(in: "contract/versions/\($1)/\(area)")) { $1 }
+                }
                 let more = files(in: "recorded/\(release)/\(area)")
                 precondition(!common.isEmpty, "no recorded cases of \(area)")
                 return common.merging(own) { $1 }.merging(more) { $1 }.sorted { $0.key < $1.key }.map {
@@ -64,7 +67,7 @@ struct ContractCase: Sendable, CustomTestStringConvertible {
         self.release = release
         guard let data = FileManager.default.contents(atPath: path),
             let recorded = try? JSONParser.parse([UInt8](data))["recorded_from"]?.text?.split(separator: " ").last,
-            // An answer that both releases share has the number of the first one.
+            // An answer that several releases share has the number of the first one.
             let json = try? JSONParser.parse(
                 Array(
                     String(decoding: data, as: UTF8.self).replacingOccurrences(

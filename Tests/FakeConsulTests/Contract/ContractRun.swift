@@ -106,7 +106,8 @@ final class ContractRun {
 
     private func finish(_ step: ContractStep, id: RequestID, startedAt: Instant) throws -> (Response, Duration)? {
         if step.expected?["error"] != nil {
-            guard world.hangUps[id] != nil else { throw Mismatch("the connection was not ended") }
+            let isEnded = world.wait { world.hangUps[id] != nil }
+            guard isEnded else { throw Mismatch("the connection was not ended") }
             return nil
         }
         guard let (response, answeredAt) = world.answer(to: id, within: .seconds(90)) else {
