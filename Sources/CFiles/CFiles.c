@@ -9,6 +9,7 @@
       && __has_include("../../FakeConsul/Tables/client-fields.txt") \
       && __has_include("../../FakeConsul/Tables/exporter-metrics.txt") \
       && __has_include("../../FakeConsul/Tables/rfc-networks.txt") \
+      && __has_include("../../FakeConsul/Tables/rpc-methods.txt") \
       && __has_include("../../FakeConsul/Tables/rpc-names.txt") \
       && __has_include("../../FakeConsul/Shell/Page/agents.js") \
       && __has_include("../../FakeConsul/Shell/Page/alerts.html") \
@@ -206,6 +207,7 @@
     EACH(client_fields_txt, "client-fields.txt") \
     EACH(exporter_metrics_txt, "exporter-metrics.txt") \
     EACH(rfc_networks_txt, "rfc-networks.txt") \
+    EACH(rpc_methods_txt, "rpc-methods.txt") \
     EACH(rpc_names_txt, "rpc-names.txt")
 #define INCLUDE_TABLE(symbol, file) BYTES(symbol, "FakeConsul/Tables/" file)
 

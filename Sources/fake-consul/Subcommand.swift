@@ -89,16 +89,17 @@ struct Subcommand: Sendable {
         subcommands: @escaping @Sendable @autoclosure () -> [Subcommand]
     ) -> Subcommand {
         let usage = { @Sendable in
-            """
-            Usage: \(program) \(name) <subcommand> [options] [args]
+            let text = CommandHelp(of: name).text
+            let hint =
+                text.contains("subcommand help") ? "" : "\n\n  To learn more about a subcommand, run it with -help."
+            return """
+                Usage: \(program) \(name) <subcommand> [options] [args]
 
-            \(CommandHelp(of: name).text)
+                \(text)\(hint)
 
-              To learn more about a subcommand, run it with -help.
-
-            Subcommands:
-            \(CommandLineTool.list(subcommands()))
-            """
+                Subcommands:
+                \(CommandLineTool.list(subcommands()))
+                """
         }
         return Subcommand(name, CommandHelp(of: name).summary, flags: [], usage: usage()) { _ in
             // Without a subcommand it fails, like Consul's own command groups.
@@ -163,15 +164,16 @@ extension CommandHelp {
                 options[options.count - 1] += line.dropFirst()
             }
         }
-        flags = options.map(Self.flag).filter { flag in
-            let isAboutTemplates = flag.name.contains("templated-policy") || ["bind-vars", "var"].contains(flag.name)
-            return !isAboutTemplates || Subcommand.release.has(.templatedPolicies)
+        flags = options.compactMap { option in
+            guard option.hasPrefix("@"), let (mark, rest) = option.cut(at: " ") else { return Self.flag(option) }
+            return Change(marked: mark[...]).map(Subcommand.release.has) == true ? Self.flag(rest) : nil
         }
     }
 
-    /// Values that texts can end with.
+    /// Values that texts can contain.
     private static let values = [
         ("{release}", "\(ConsulRelease.standard)"), ("{clients}", ClientKind.names.joined(separator: ", ")),
+        ("{address}", ConsulClient.standardAddress),
     ]
 
     /// Reads `NAME KIND DEFAULT: TEXT`.
@@ -182,7 +184,7 @@ extension CommandHelp {
         return FlagSet.Flag(
             words[0], isSwitch: kind == "switch" || kind == "bool", isPair: kind == "pair",
             placeholder: kind == "switch" || kind == "pair" ? "value" : kind, standard: words.count > 2 ? words[2] : "",
-            text.hasSuffix("}.") ? values.reduce(text) { $0.replacing($1.0, with: $1.1) } : text)
+            text.contains("}.") ? values.reduce(text) { $0.replacing($1.0, with: $1.1) } : text)
     }
 
     private static let sharedFlags = CommandHelp(of: "shared options").flags

@@ -18,6 +18,9 @@ struct ConsulClient {
         init(status: Int, text: String) { (self.status, self.text) = (status, text.trimmed) }
     }
 
+    /// The agent's address if neither a flag nor the environment names one.
+    static let standardAddress = Subcommand.release.has(.localhost) ? "localhost:8500" : "127.0.0.1:8500"
+
     private let client: AgentClient
     /// Parameters of every request: the datacenter, the namespace, the partition.
     private let parameters: Query
@@ -66,11 +69,12 @@ struct ConsulClient {
         let target = Self.target(path, parameters + query)
         do {
             let answer = try client.send(method, target, body, patience: patience, piece: piece)
-            guard answer.status == 301, let place = answer.header("Location"), place.hasPrefix("/") else {
+            guard [301, 307].contains(answer.status), let place = answer.header("Location"), place.hasPrefix("/") else {
                 return answer
             }
-            // The agent knows a path with a double slash by another name. Go repeats a write as a read.
-            return try client.redirected.send("GET", place, patience: patience, piece: piece)
+            // The agent knows a path with a double slash by another name. After a 301, Go repeats a write as a read.
+            let (method, body) = answer.status == 307 ? (method, body) : ("GET", [])
+            return try client.redirected.send(method, place, body, patience: patience, piece: piece)
         } catch {
             let verb = method.prefix(1) + method.dropFirst().lowercased()
             throw CommandError("\(verb) \"\(client.url(of: target))\": \(error)")
@@ -105,7 +109,7 @@ extension ConsulClient {
             throw CommandError("both client cert and client key must be provided")
         }
         client = try AgentClient(
-            address: call.setting("http-addr", "CONSUL_HTTP_ADDR") ?? "127.0.0.1:8500", headers: headers,
+            address: call.setting("http-addr", "CONSUL_HTTP_ADDR") ?? Self.standardAddress, headers: headers,
             usesTLS: Self.isOn("CONSUL_HTTP_SSL", byDefault: false), tls: tls, proxiesFrom: { Environment[$0] })
         parameters = [
             ("dc", call.values["datacenter"]), ("ns", call.setting("namespace", "CONSUL_NAMESPACE")),

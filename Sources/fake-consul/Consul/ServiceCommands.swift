@@ -8,7 +8,8 @@ extension Subcommand {
         [maintenance, event]
         + consulGroup(
             "services",
-            [deregisterServices, exportService, registerServices] + since(.exportedServices, [exportedServices]))
+            [deregisterServices, exportService, registerServices] + since(.exportedServices, [exportedServices])
+                + since(.importedServices, [importedServices]))
 
     private static let registerServices: Subcommand = consul("services register") { call in
         let meta = call.pairs("meta")
@@ -119,22 +120,30 @@ extension Subcommand {
         return names.map { .object([(member, .string(String($0)))]) }
     }
 
-    static let exportedServices: Subcommand = consul("services exported-services", reach: .servers) { call in
-        let format = call.values["format"] ?? "pretty"
-        guard ["pretty", "json"].contains(format) else {
-            throw CommandError("Invalid format, valid formats are {pretty|json}")
+    private static let exportedServices = listServices("exported", column: "Consumer Peers") {
+        ($0["Consumers"]?.list("Peers") ?? []).map(\.text).joined(separator: ", ")
+    }
+
+    private static let importedServices = listServices("imported", column: "Source Peer") { $0.text("SourcePeer") }
+
+    private static func listServices(_ kind: String, column: String, peers: @escaping @Sendable (JSONValue) -> String)
+        -> Subcommand
+    {
+        consul("services \(kind)-services", reach: .servers) { call in
+            let format = call.values["format"] ?? "pretty"
+            guard ["pretty", "json"].contains(format) else {
+                throw CommandError("Invalid format, valid formats are {pretty|json}")
+            }
+            let consul = try call.consul(orRefuse: "Error connect to Consul agent")
+            let all = try call.ask("/v1/\(kind)-services", of: consul, or: "Error reading \(kind) services").elements
+            let services = try call.explaining("Error while creating filter") {
+                try PeeredServiceFilter(call.text("filter"), ofImports: kind == "imported").apply(to: all)
+            }
+            if services.isEmpty { return Terminal.print("No \(kind) services found") }
+            if format == "json" { return Terminal.print(JSONValue.array(services).pretty(indentation: "    ")) }
+            let rows = services.map { [$0.text("Service"), peers($0)] }
+            Terminal.table([["Service", column]] + rows).forEach(Terminal.print)
         }
-        let consul = try call.consul(orRefuse: "Error connect to Consul agent")
-        let all = try call.ask("/v1/exported-services", of: consul, or: "Error reading exported services").elements
-        let services = try call.explaining("Error while creating filter") {
-            try ExportedServiceFilter(call.text("filter")).apply(to: all)
-        }
-        if services.isEmpty { return Terminal.print("No exported services found") }
-        if format == "json" { return Terminal.print(JSONValue.array(services).pretty(indentation: "    ")) }
-        let rows = services.map { service in
-            [service.text("Service"), (service["Consumers"]?.list("Peers") ?? []).map(\.text).joined(separator: ", ")]
-        }
-        Terminal.table([["Service", "Consumer Peers"]] + rows).forEach(Terminal.print)
     }
 
     static let maintenance: Subcommand = consul("maint", reach: .agent) { call in
@@ -290,6 +299,7 @@ enum ServiceAddress {
             try check(
                 address, takesPort: true, or: "Invalid Tagged address for tagged address '\(tag)' in service '\(name)'")
         }
+        if Subcommand.release.has(.meshPorts) { return }
         let connect = service["Connect"]
         if !service.list("Ports").isEmpty, connect?["Native"] == .bool(true) || connect?["SidecarService"] != nil {
             throw CommandError("Cannot use 'ports' with Consul Connect. Use 'port' instead.")

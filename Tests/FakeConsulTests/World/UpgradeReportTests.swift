@@ -38,6 +38,18 @@ struct UpgradeReportTests {
         try UpgradeReport(Recording(recorded.bytes), from: .v1_16, to: .v1_22)
     }
 
+    @Test func changesOfConsul2_areNamed() throws {
+        let recorded = try RecordedWorld(#"simulation { consul_version = "1.22" }"#, seed: 1)
+        recorded.send("PUT", "/v1/catalog/register", #"{"Node":"n","Address":"a","Service":{"Service":"web"}}"#)
+        recorded.send(
+            "PUT", "/v1/txn", #"[{"Service":{"Verb":"set","Node":"n","Service":{"ID":"web","Service":"b"}}}]"#)
+        recorded.send("PUT", "/v1/kv/a//b", "x")
+        let report = try UpgradeReport(Recording(recorded.bytes), from: .v1_22, to: .v2_0)
+        for change in [Change.transactionNames, .temporaryRedirects] {
+            expect("\(report)".contains(change.text), "\(report)")
+        }
+    }
+
     @Test(arguments: ["", "servers = 3 clients = 1"]) func ordinaryProgram_hasNothingToFear(settings: String) throws {
         let report = try report(recordOrdinaryProgram(settings))
         expect(report.findings.isEmpty && !report.isHarmful, "\(report)")

@@ -82,7 +82,8 @@ struct JSONObjectReader {
         case .object(let found): members = found
         case .null: break
         default:
-            refusals.add(.mismatch(value, shape.decodedType), rank: shape.hasUnmarshaler ? .final : .saved, position: 0)
+            let type = shape.decodedType(in: release)
+            refusals.add(.mismatch(value, type), rank: shape.hasUnmarshaler ? .final : .saved, position: 0)
         }
         let refuses =
             switch shape.unknownFields {

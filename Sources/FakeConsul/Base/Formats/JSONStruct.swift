@@ -14,7 +14,7 @@ struct JSONStruct: Sendable {
     /// The type as Go prints it: `structs.RegisterRequest`.
     let type: String
     /// The type that errors name for a value that isn't an object.
-    let decodedType: String
+    private let decodedType: @Sendable (ConsulRelease) -> String
     /// The struct's name in `Go struct field NAME.Field`. Empty for Consul's auxiliary structs, which are anonymous.
     let name: String
     /// True if the type has an `UnmarshalJSON` of its own. Its errors end the whole decoding at once. Errors of a plain
@@ -22,28 +22,34 @@ struct JSONStruct: Sendable {
     let hasUnmarshaler: Bool
     let unknownFields: UnknownFields
 
+    func decodedType(in release: ConsulRelease) -> String { decodedType(release) }
+
     /// Describes a struct that Go decodes without custom code.
     static func plain(_ type: String, unknownFields: UnknownFields = .inherited) -> JSONStruct {
         let name =
             type.utf8.lastIndex(of: UInt8(ascii: ".")).map { String(type[type.utf8.index(after: $0)...]) } ?? type
         return JSONStruct(
-            type: type, decodedType: type, name: name, hasUnmarshaler: false, unknownFields: unknownFields)
+            type: type, decodedType: { _ in type }, name: name, hasUnmarshaler: false, unknownFields: unknownFields)
     }
 
     /// Describes a struct that Consul decodes through an anonymous one. `lib.UnmarshalJSON` rejects unknown fields.
     ///
-    /// - Parameter fields: the anonymous struct's own fields, each as `Name type` or `Name type=nameInJSON`.
+    /// - Parameter fields: the anonymous struct's own fields, each as `Name type` or `Name type=nameInJSON`. The
+    ///   change that brought a field follows as ` @meshPorts`.
     static func aliased(_ type: String, adding fields: [String] = [], unknownFields: UnknownFields = .refused)
         -> JSONStruct
     {
-        let package = type.prefix { $0 != "." }
-        let listed = fields.map { field in
-            let parts = field.split(separator: "=")
-            return parts.count == 1 ? "\(field); " : "\(parts[0]) \(GoQuote.quote("json:\"\(parts[1])\"")); "
+        let decodedType = { @Sendable (release: ConsulRelease) -> String in
+            let listed = fields.map { field -> String in
+                let since = field.split(separator: " ").last.flatMap(Change.init(marked:))
+                guard release.has(since: since) else { return "" }
+                let parts = field.dropLast(since.map { " @\($0)".count } ?? 0).split(separator: "=")
+                return parts.count == 1 ? "\(parts[0]); " : "\(parts[0]) \(GoQuote.quote("json:\"\(parts[1])\"")); "
+            }
+            return fields.isEmpty ? type : "struct { \(listed.joined())*\(type.prefix { $0 != "." }).Alias }"
         }
         return JSONStruct(
-            type: type, decodedType: fields.isEmpty ? type : "struct { \(listed.joined())*\(package).Alias }", name: "",
-            hasUnmarshaler: true, unknownFields: unknownFields)
+            type: type, decodedType: decodedType, name: "", hasUnmarshaler: true, unknownFields: unknownFields)
     }
 }
 

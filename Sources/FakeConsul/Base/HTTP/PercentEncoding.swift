@@ -68,7 +68,7 @@ package enum GoPath {
     private static let dot = UInt8(ascii: ".")
 
     /// Returns the path that the mux would serve. It begins with a slash, keeps a slash at the end, and has no empty,
-    /// `.` or `..` elements. Requests for any other spelling are redirected to it (301).
+    /// `.` or `..` elements. Requests for any other spelling are redirected to it.
     package static func clean(_ path: [UInt8]) -> [UInt8] {
         if isClean(path) { return path }
         let cleaned = elements(of: path, keepsParents: false).flatMap { [slash] + $0 }

@@ -54,6 +54,8 @@ struct RequestParser {
     /// True if no byte of the next request has arrived.
     var isIdle: Bool { if case .head = phase { bufferedCount == 0 } else { false } }
 
+    var isReadingHead: Bool { if case .head = phase { true } else { false } }
+
     mutating func feed(_ bytes: UnsafeRawBufferPointer) {
         if case .over = phase { return }
         buffer.append(contentsOf: bytes)
@@ -239,4 +241,13 @@ struct RequestParser {
         }
         scanned = position
     }
+}
+
+/// The times that a server waits for a client before it closes the connection, as in Go's `http.Server`.
+struct ReadTimeouts: Sendable, Equatable {
+    /// The times for a request's head and for all of it. They count from its first byte, or from the start of the
+    /// connection for the first request.
+    let head, request: Duration
+    /// The time from an answer to the first byte of the next request.
+    let idle: Duration
 }

@@ -73,12 +73,13 @@ enum HangUp: Equatable, Sendable {
 
 /// Redirects as Go's `http.Redirect` writes them.
 enum Redirect {
-    /// Returns a 301. For GET, it has a small HTML page, and for HEAD only the page's content type.
-    static func permanently(to location: String, for method: HTTPMethod) -> Response {
-        var response = Response(status: .movedPermanently)
+    /// Returns a 301 or a 307. For GET, it has a small HTML page, and for HEAD only the page's content type.
+    static func response(to location: String, for method: HTTPMethod, isTemporary: Bool = false) -> Response {
+        var response = Response(status: isTemporary ? .temporaryRedirect : .movedPermanently)
+        let title = isTemporary ? "Temporary Redirect" : "Moved Permanently"
         response.headers.add(.location, location)
         if method == .get || method == .head { response.headers.add(.contentType, "text/html; charset=utf-8") }
-        if method == .get { response.body = Array("<a href=\"\(escaped(location))\">Moved Permanently</a>.\n\n".utf8) }
+        if method == .get { response.body = Array("<a href=\"\(escaped(location))\">\(title)</a>.\n\n".utf8) }
         return response
     }
 

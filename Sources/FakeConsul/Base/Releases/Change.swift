@@ -5,33 +5,37 @@
 ///
 /// A new difference is a name here and a line at the same place in `changes.txt`: the release that has it first (and
 /// the first that has it no longer), what it means for clients, and a sentence for `docs/versions.md` and
-/// `fake-consul upgrade`. Sources: recordings of 1.16.4 and 1.22.0, Consul's changelog and its source.
+/// `fake-consul upgrade`. Sources: recordings of 1.16.4, 1.22.0 and 2.0.0, Consul's changelog and its source.
 package enum Change: Int, CaseIterable, Sendable {
     // Settings of agents
     case dnsToken, defaultsVerifyServerHostname, intentionPolicy, logStoreChoice, serviceLocality,
-        tenancyMetricsSetting, preVote, datacenterWarning, validationTexts, newSettings, connectionLimit, featureGates
+        tenancyMetricsSetting, preVote, datacenterWarning, validationTexts, newSettings, virtualRanges, federationPause,
+        connectionLimit, featureGates
     // Services, nodes and checks
     case namedPorts, serviceNameRequired, checksFollowSessions, readableNodesOnly, catalogOfPeers, samenessGroups,
-        passingAtServers, hostRewrite, exportedServices, aliasInErrors
+        passingAtServers, hostRewrite, exportedServices, importedServices, aliasInErrors, meshPorts, portAddresses,
+        sidecarChecksKept, zoneNeedsRegion
     // KV store, events and transactions
     case keysAsWritten, keysTidied, keyFormat, keyChecks, keysWithoutSlash, eventLimit, chunkedLimits,
-        transactionFields, unknownVerbs
+        transactionFields, unknownVerbs, transactionNames
     // HTTP
     case noDevNewline, typeWithoutBody, jsonWithoutBody, charset, newlineAfterConflict, developerLinks, writeTimeout,
-        shortWriteTimeout
+        shortWriteTimeout, readTimeouts, temporaryRedirects
     // Access control
-    case templatedPolicies, bindingsToPolicies, filterAfterACL, anonymousUntold, ruleKeysOnce
+    case templatedPolicies, bindingsToPolicies, filterAfterACL, anonymousUntold, ruleKeysOnce, tokenNames,
+        claimsInNames, joseErrors
     // DNS
     case unknownAddresses, malformedAddresses, virtualAddresses
     // Configuration entries
     case noUDP, fileCertificates, routeFilters, routesIgnoreCase, clusterValidation, requestNormalization, keySetSNI,
-        headerSizes
+        headerSizes, zeroWeights, gatewaySDS, gatewayLimits, gatewayFailures, rateLimitKind
     // Metrics, operators and commands
     case askBeforeElection, agentAddress, hostInGauges, noDoubledMetrics, newMetrics, writeAheadLog, expiryLabels,
-        escapedMetrics, noRaftMetrics, utilization, transferLeaderByID, resourceCommands, peerExportsCommand,
-        snapshotDecoding, addressChecks, requiredFlagText, configAdvice
-    // Consul 2, from its release notes
-    case agentBodyLimit, deregisterWithoutPeer, bodyLimit, importedServices, checkFollowsPolicy
+        certificateMetrics, escapedMetrics, noRaftMetrics, utilization, rpcMethods, transferLeaderByID,
+        resourceCommands, peerExportsCommand, snapshotDecoding, addressChecks, requiredFlagText, configAdvice,
+        localhost, profilerTimeout, iamEndpoint
+    // After 2.0.0, from release notes
+    case agentBodyLimit, deregisterWithoutPeer, bodyLimit, checkFollowsPolicy
 
     /// The effect on programs that work with the release before, the most harmful first.
     package enum Effect: String, CaseIterable, Sendable {
@@ -61,6 +65,12 @@ package enum Change: Int, CaseIterable, Sendable {
     private static let entries = zip(allCases, BuiltInFile.lines(of: "changes.txt")).map { change, line in
         precondition(line.name == "\(change)", "changes.txt has \(line.name) in the place of \(change)")
         return Entry(line.text)
+    }
+
+    /// Reads a name as tables write it: `@namedPorts`.
+    package init?(marked word: Substring) {
+        guard let change = Self.allCases.first(where: { "@\($0)" == word }) else { return nil }
+        self = change
     }
 
     var bit: UInt128 { 1 << UInt128(rawValue) }

@@ -2,7 +2,7 @@
 
 /// A release of Consul. A simulated agent behaves like the one that its configuration names.
 ///
-/// Consul's answers were recorded from 1.16.4 and 1.22.0. What is known of other releases comes from changelogs and
+/// Consul's answers were recorded from 1.16.4, 1.22.0 and 2.0.0. What is known of others comes from changelogs and
 /// Consul's source: see [versions.md](https://github.com/fake-consul/fake-consul/blob/main/docs/versions.md).
 public struct ConsulRelease: Sendable, Hashable, Comparable, LosslessStringConvertible {
     private let number: Number
@@ -12,6 +12,7 @@ public struct ConsulRelease: Sendable, Hashable, Comparable, LosslessStringConve
     public static let v1_16 = ConsulRelease(Number(1, 16, 4))
     public static let v1_20 = ConsulRelease(Number(1, 20, 0))
     public static let v1_22 = ConsulRelease(Number(1, 22, 0))
+    public static let v2_0 = ConsulRelease(Number(2, 0, 0))
     public static let v2_1 = ConsulRelease(Number(2, 1, 0))
 
     /// The release of agents whose configuration names none.

@@ -7,6 +7,8 @@ struct ServiceRegistration: Sendable {
     /// From a configuration file rather than the API.
     var isLocallyDefined = false
     var isSidecar = false
+    /// True if a sidecar gets no default checks, even after a restart, because it was registered with its own.
+    var hasOwnChecks = false
     var isPersistent = true
     /// `?replace-existing-checks`: removes checks of the service that this registration does not contain.
     var replacesExistingChecks = false
@@ -81,13 +83,13 @@ extension LocalAgent {
         }
         registration.service.weights = registration.service.weights ?? Weights()
         warnAboutDNS(registration.service)
+        let service = registration.service
+        if settings.release.has(.meshPorts), let refusal = service.meshPortsRefusal(isSidecar: registration.isSidecar) {
+            throw .internal(service.ports?.refusal ?? refusal)
+        }
         // A sidecar can have both, because it gets a port if it has none.
-        if registration.service.port != 0 && registration.service.hasNamedPorts {
-            throw .internal("Both port and ports cannot be set")
-        }
-        if let refusal = Self.refusal(ofTaggedAddresses: registration.service.taggedAddresses ?? [:]) {
-            throw .internal(refusal)
-        }
+        if service.port != 0 && service.hasNamedPorts { throw .internal("Both port and ports cannot be set") }
+        if let refusal = Self.refusal(ofTaggedAddresses: service.taggedAddresses ?? [:]) { throw .internal(refusal) }
     }
 
     private mutating func warnAboutDNS(_ service: NodeService) {
@@ -169,7 +171,10 @@ extension LocalAgent {
 
     mutating func completeSidecar(_ registration: inout ServiceRegistration) throws(ConsulError) {
         if registration.service.port < 1 { registration.service.port = try sidecarPort(for: registration.service.id) }
-        if registration.checks.isEmpty { registration.checks = Self.sidecarChecks(of: registration.service) }
+        let hasOwn = registration.hasOwnChecks || !registration.checks.isEmpty
+        registration.hasOwnChecks = hasOwn && settings.release.has(.sidecarChecksKept)
+        guard registration.checks.isEmpty, !registration.hasOwnChecks else { return }
+        registration.checks = Self.sidecarChecks(of: registration.service)
     }
 
     private func sidecarPort(for id: String) throws(ConsulError) -> Int {

@@ -38,7 +38,8 @@ extension LocalAgent {
     private mutating func advanceSync(at now: Instant) {
         syncs.isAdvancing = true
         while syncs.isWriting || beginNextSync() {
-            if let write = syncs.run?.next(in: &state, tokens: tokens) {
+            if var write = syncs.run?.next(in: &state, tokens: tokens) {
+                write.service = write.service?.transmitted(settings.release)
                 emit(.write(write))
                 break
             }

@@ -26,6 +26,7 @@ extension LocalAgent {
             json.member("Service", registration.service)
             json.member("Source", Self.sourceName(isLocal: registration.isLocallyDefined))
             json.member("LocallyRegisteredAsSidecar", ifTrue: registration.isSidecar)
+            json.member("DisableSidecarDefaultChecks", ifTrue: registration.hasOwnChecks)
         }
         emit(.file(.write(.services, id: registration.service.id, json.bytes)))
     }
@@ -112,7 +113,8 @@ extension LocalAgent {
                 ServiceRegistration(
                     service: service, token: object.string("Token"),
                     isLocallyDefined: object.string("Source") == "local",
-                    isSidecar: object.bool("LocallyRegisteredAsSidecar"), isPersistent: false)
+                    isSidecar: object.bool("LocallyRegisteredAsSidecar"),
+                    hasOwnChecks: object.bool("DisableSidecarDefaultChecks"), isPersistent: false)
             }
         }
         guard let registration = found else { return }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 struct LocalSettings: Sendable {
+    var release = ConsulRelease.standard
     var checks = AgentConfiguration.Checks()
     var antiEntropyInterval = Duration.seconds(60)
     /// The ports for sidecars that are registered without one. They start at 0 if the agent assigns none.
@@ -15,6 +16,7 @@ struct LocalSettings: Sendable {
 
 extension LocalSettings {
     init(_ configuration: AgentConfiguration) {
+        release = configuration.simulation.release
         checks = configuration.checks
         antiEntropyInterval = configuration.agent.antiEntropyInterval
         sidecarPorts = configuration.ports.sidecar
@@ -52,7 +54,7 @@ extension LocalAgent {
             isPersistent: false)
         main.service.connect.sidecarService = nil
         try add(main, at: now)
-        guard let parts = try definition.sidecarRegistration(token: definition.token) else { return }
+        guard let parts = try definition.sidecarRegistration(token: definition.token, settings.release) else { return }
         let sidecar = ServiceRegistration(
             service: parts.service, checks: parts.checks, token: parts.token, isLocallyDefined: true, isSidecar: true,
             isPersistent: false)

@@ -79,7 +79,7 @@ extension LocalState {
             !$0.isInSync && self.token($0.token, isLocallyDefined: $0.isLocallyDefined, tokens) == token
         }
         return LocalWrite(
-            target: .service(id), token: token, service: service.transmitted, checks: riding.compactMap(\.check),
+            target: .service(id), token: token, service: service, checks: riding.compactMap(\.check),
             skipsNodeUpdate: isNodeInSync)
     }
 
@@ -90,7 +90,7 @@ extension LocalState {
         checks[id]?.hasDeferredSync = false
         return LocalWrite(
             target: .check(id), token: token(entry.token, isLocallyDefined: entry.isLocallyDefined, tokens),
-            service: service(check.serviceID)?.transmitted, checks: [check], skipsNodeUpdate: isNodeInSync)
+            service: service(check.serviceID), checks: [check], skipsNodeUpdate: isNodeInSync)
     }
 
     /// Returns the record's own token, else the token for configuration files, else the agent's default token.

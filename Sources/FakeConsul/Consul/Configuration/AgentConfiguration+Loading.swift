@@ -30,7 +30,7 @@ extension AgentConfiguration {
         configuration.simulation.release = release
         configuration.simulation.shape = shape
         if configuration.simulation.isCluster { configuration.useProductionTimings() }
-        var definitions = DefinitionReader(report: report)
+        var definitions = DefinitionReader(report: report, release: release)
         try configuration.fill(from: StanzaReader(tree, report: report), inputs.facts, &definitions)
         try configuration.checkAgentReleases()
         try configuration.validate(inputs.facts, report, definitions.refusals)
@@ -123,6 +123,7 @@ extension AgentConfiguration {
         try performance.check()
         autoConfig.complete(root.stanza("auto_config"), environmentToken: facts.introToken)
         if autoEncrypt.allowTLS || autoConfig.isEnabled { connect.isEnabled = true }
+        try connect.checkVirtualRanges()
         try connect.checkFederation()
         try configEntries.check(simulation.release)
         try join.readNetworks(root)

@@ -117,6 +117,5 @@ extension Unread {
     static let noGRPC = missing(noGRPCWords)
     static let noGRPCWords = "There is no gRPC server, so Envoy gets no configuration"
     static let noSockets = missing("Agents talk to each other without sockets")
-    static let patient = needless("Agents wait for slow and idle clients")
     static let noUpdateCheck = needless("Nothing is reported to HashiCorp")
 }

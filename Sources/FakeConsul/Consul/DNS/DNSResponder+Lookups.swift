@@ -22,7 +22,7 @@ extension DNSResponder {
                 guard authorizer.mayRead(service: service, ofPeer: peer) else {
                     throw authorizer.denial(.read, .service(service))
                 }
-                let address = peer.isEmpty ? view.store.catalog.virtualIPs.address(of: service) : nil
+                let address = peer.isEmpty ? view.store.virtualIP(of: service) : nil
                 return address.flatMap { IPAddress($0) }.map { .address($0) } ?? .nothing
             }
         case .preparedQuery(let name, let datacenter, let client):

@@ -122,10 +122,17 @@ struct API {
 
     // MARK: Outside the API
 
-    /// Redirects a client to the clean path, as Go's `ServeMux` does.
+    /// Redirects a client to the clean path.
     private func redirect(_ request: Request, to path: [UInt8], id: RequestID, at agent: Agent) {
-        var location = PercentEncoding.encodePath(path)
-        if !request.rawQuery.isEmpty { location += "?" + request.rawQuery }
-        cluster.respond(with: Redirect.permanently(to: location, for: request.method), to: id, from: agent)
+        let location = PercentEncoding.encodePath(path)
+        cluster.respond(with: Redirect.ofMux(to: location, for: request, at: agent), to: id, from: agent)
+    }
+}
+
+extension Redirect {
+    /// Returns the redirect of Go's `ServeMux`, which is temporary since Go 1.26.
+    static func ofMux(to path: String, for request: Request, at agent: Agent) -> Response {
+        let location = request.rawQuery.isEmpty ? path : path + "?" + request.rawQuery
+        return response(to: location, for: request.method, isTemporary: agent.identity.release.has(.temporaryRedirects))
     }
 }

@@ -75,13 +75,13 @@ enum AgentServiceEndpoint: Endpoint {
         var main = ServiceRegistration(service: service, checks: definition.checks, token: call.token)
         main.service.connect.sidecarService = nil
         main.replacesExistingChecks = replaces
-        let token = call.token
-        return .changingLocal(as: token, validating: { () throws(ConsulError) in try validate(definition, service) }) {
-            (view, authorizer) throws(ConsulError) in
+        let (token, release) = (call.token, call.release)
+        let validating = { () throws(ConsulError) in try validate(definition, service, release) }
+        return .changingLocal(as: token, validating: validating) { (view, authorizer) throws(ConsulError) in
             let state = view.agent.local.state
             try state.vet(registering: service, by: authorizer)
             var registrations = [main]
-            if let sidecar = try sidecar(of: definition, token: token) {
+            if let sidecar = try sidecar(of: definition, token: token, release) {
                 try state.vet(registering: sidecar.service, by: view.authorizer(for: sidecar.token))
                 registrations.append(registration(of: sidecar, replacing: replaces))
             }
@@ -105,13 +105,18 @@ enum AgentServiceEndpoint: Endpoint {
         return definition
     }
 
-    private static func validate(_ definition: ServiceDefinition, _ service: NodeService) throws(ConsulError) {
+    private static func validate(_ definition: ServiceDefinition, _ service: NodeService, _ release: ConsulRelease)
+        throws(ConsulError)
+    {
         if let refusal = service.weights?.refusal { throw .badRequest("Invalid Weights: \(refusal)") }
         if let refusal = Metadata.refusal(ofService: service.meta, kind: service.kind) {
             throw .badRequest("Invalid Service Meta: \(refusal)")
         }
-        let refusals = service.refusals()
+        let refusals = service.refusals(release)
         if !refusals.isEmpty { throw .badRequest("Validation failed: \(GoMultiError.text(refusals))") }
+        if release.has(.meshPorts), let refusal = service.meshPortsRefusal(isSidecar: false) {
+            throw .badRequest("Validation failed: \(refusal)")
+        }
         if let refusal = definition.checksRefusal { throw .badRequest("Invalid check: \(refusal)") }
         try validateStatuses(definition)
         guard let sidecar = definition.sidecar.first else { return }
@@ -125,11 +130,11 @@ enum AgentServiceEndpoint: Endpoint {
             if: !definition.hasValidStatuses, .badRequest("Status for checks must 'passing', 'warning', 'critical'"))
     }
 
-    private static func sidecar(of definition: ServiceDefinition, token: String) throws(ConsulError)
-        -> ServiceDefinition?
+    private static func sidecar(of definition: ServiceDefinition, token: String, _ release: ConsulRelease)
+        throws(ConsulError) -> ServiceDefinition?
     {
-        guard let sidecar = try definition.sidecarRegistration(token: token) else { return nil }
-        let refusals = sidecar.service.refusalsForAgent()
+        guard let sidecar = try definition.sidecarRegistration(token: token, release) else { return nil }
+        let refusals = sidecar.service.refusalsForAgent(release)
         if !refusals.isEmpty { throw .badRequest("Failed Validation: \(GoMultiError.text(refusals))") }
         return sidecar
     }

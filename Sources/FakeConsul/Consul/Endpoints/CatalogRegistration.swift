@@ -135,7 +135,7 @@ enum CatalogRules {
 
     /// Fills in a missing ID. Returns Consul's error for the service, or nil if it is valid.
     static func settle(_ service: inout NodeService, _ release: ConsulRelease) -> String? {
-        let refusals = service.refusals()
+        let refusals = service.refusals(release)
         if !refusals.isEmpty { return GoMultiError.text(refusals) }
         if service.id.isEmpty, service.name.isEmpty, release.has(.serviceNameRequired) {
             return

@@ -12,9 +12,20 @@ struct DebugConfiguration {
     }
 
     private var newer: [JSONMembers] {
-        let release = identity.release
+        let (release, connect, timeouts) = (identity.release, configuration.connect, configuration.readTimeouts)
         return [
-            release.with(.intentionPolicy, ["DefaultIntentionPolicy": configuration.connect.defaultIntentionPolicy]),
+            release.with(.writeTimeout, ["HTTPWriteTimeout": configuration.writeTimeout ?? .zero]),
+            timeouts.map {
+                ["HTTPReadTimeout": $0.request, "HTTPReadHeaderTimeout": $0.head, "HTTPIdleTimeout": $0.idle]
+            } ?? [:],
+            release.with(
+                .virtualRanges,
+                [
+                    "ConnectVirtualIPCIDRv4": connect.virtualRangeV4.isEmpty ? "240.0.0.0/4" : connect.virtualRangeV4,
+                    "ConnectVirtualIPCIDRv6": connect.virtualRangeV6.isEmpty ? "2000::/3" : connect.virtualRangeV6,
+                ]),
+            release.with(.federationPause, ["FederationStateAntiEntropySyncInterval": connect.federationInterval]),
+            release.with(.intentionPolicy, ["DefaultIntentionPolicy": connect.defaultIntentionPolicy]),
             release.with(.preVote, ["RaftPreVoteDisabled": configuration.raft.disablePreVote]),
             release.with(.keyChecks, ["DisableKVKeyValidation": configuration.http.disableKVKeyValidation]),
             release.with(.newSettings, ["EnableXDSLoadBalancing": configuration.performance.enableXDSLoadBalancing]),
@@ -193,8 +204,18 @@ struct DebugConfiguration {
                     "PrometheusOpts": ["Expiration": telemetry.prometheusRetentionTime] as JSONMembers,
                 ],
                 identity.release.with(
-                    .tenancyMetricsSetting, ["DisablePerTenancyUsageMetrics": telemetry.disablePerTenancyUsageMetrics])),
+                    .tenancyMetricsSetting, ["DisablePerTenancyUsageMetrics": telemetry.disablePerTenancyUsageMetrics]),
+                identity.release.with(.certificateMetrics, certificates)),
         ]
     }
 
+    private var certificates: JSONMembers {
+        let settings = configuration.telemetry.certificate
+        return [
+            "CertificateEnabled": settings.isEnabled, "CertificateCacheDuration": settings.cacheDuration,
+            "CertificateCriticalThresholdDays": settings.criticalDays,
+            "CertificateWarningThresholdDays": settings.warningDays, "CertificateInfoThresholdDays": settings.infoDays,
+            "CertificateExcludeAutoRenewable": settings.excludesRenewable,
+        ]
+    }
 }

@@ -61,7 +61,7 @@ enum IndexPage {
                 "Consul Agent: UI disabled. To enable, set ui_config.enabled=true in the agent configuration and restart.",
                 in: response)
         }
-        var redirect = Redirect.permanently(to: agent.configuration.ui.contentPath, for: request.method)
+        var redirect = Redirect.response(to: agent.configuration.ui.contentPath, for: request.method)
         for field in response.headers.fields { redirect.headers.add(field.name, field.value) }
         return redirect
     }
@@ -69,7 +69,7 @@ enum IndexPage {
     private static func uiPage(for request: Request, at agent: Agent, in response: Response) -> Response? {
         let root = Array(agent.configuration.ui.contentPath.utf8)
         if request.path == root.dropLast() {
-            return Redirect.permanently(to: agent.configuration.ui.contentPath, for: request.method)
+            return Redirect.ofMux(to: agent.configuration.ui.contentPath, for: request, at: agent)
         }
         guard request.path.starts(with: root) else { return nil }
         var page = BuiltInFile.ui(String(decoding: request.path, as: UTF8.self))?.response ?? Response()

@@ -9,7 +9,21 @@ enum OperatorEndpoint: Endpoint {
         Route("/v1/operator/autopilot/configuration", (.get, configuration), (.put, configure)),
         Route("/v1/operator/autopilot/health", (.get, health)), Route("/v1/operator/autopilot/state", (.get, state)),
         Route("/v1/operator/utilization", (.get, utilization)).since(.utilization),
+        Route("/v1/internal/rpc/methods", (.get, rpcMethods)).since(.rpcMethods),
     ]
+
+    /// Lists the servers' RPC methods. Like Consul, it uses another order each time.
+    private static func rpcMethods(_ call: Call) -> Operation {
+        .agent(as: call.token) { (view) throws(ConsulError) in
+            try view.authorizer().require(.read, .operator)
+            var names = BuiltInFile.lines(of: "rpc-methods.txt").flatMap { service, methods in
+                methods.split(separator: " ").map { "\(service).\($0)" }
+            }
+            var random = view.cluster.random.fork("methods at \(view.now.nanoseconds)")
+            random.shuffle(&names)
+            return .json(names)
+        }
+    }
 
     // MARK: Raft
 

@@ -139,16 +139,15 @@ struct TransactionRequest: Sendable {
                 .payloadTooLarge, "Transaction contains too many operations (\(read.count) > \(Self.maxOperations))"))
         hasNull = firstNull != nil
         operations = read.prefix(firstNull ?? read.count).compactMap { $0 }
-        if call.release.has(.keysWithoutSlash) { try refuseInvalidKeys(call.release) }
-        try refuseLargeValues(limit: configuration.limits.kvMaxValueSize)
+        for case .kv(_, let pair) in operations {
+            if call.release.has(.keysWithoutSlash) { try Self.refuseInvalidKey(pair.key, call.release) }
+            try Self.refuseLargeValue(of: pair, limit: configuration.limits.kvMaxValueSize)
+        }
     }
 
-    private func refuseInvalidKeys(_ release: ConsulRelease) throws(ConsulError) {
-        for case .kv(_, let pair) in operations {
-            let empty = pair.key.isEmpty ? "empty key name is not allowed" : nil
-            guard let refusal = empty ?? KVKeyRules.refusal(of: pair.key.bytes, release) else { continue }
-            throw .badRequest("Invalid key in transaction: \(refusal)")
-        }
+    private static func refuseInvalidKey(_ key: KVKey, _ release: ConsulRelease) throws(ConsulError) {
+        let refusal = key.isEmpty ? "empty key name is not allowed" : KVKeyRules.refusal(of: key.bytes, release)
+        if let refusal { throw .badRequest("Invalid key in transaction: \(refusal)") }
     }
 
     private static func refuseLargeBody(_ call: Call, limit: Int) throws(ConsulError) {
@@ -164,11 +163,10 @@ struct TransactionRequest: Sendable {
         if let fault = call.request.bodyFault { throw .badRequest("Failed to parse body: " + fault.goText) }
     }
 
-    private func refuseLargeValues(limit: Int) throws(ConsulError) {
-        for case .kv(_, let pair) in operations where pair.value.count > limit {
-            let sizes = "(\(pair.value.count) > \(limit) bytes)"
-            throw ConsulError(.payloadTooLarge, "Value for key \(GoQuote.quote(pair.key.text)) is too large \(sizes)")
-        }
+    private static func refuseLargeValue(of pair: KVPair, limit: Int) throws(ConsulError) {
+        guard pair.value.count > limit else { return }
+        let sizes = "(\(pair.value.count) > \(limit) bytes)"
+        throw ConsulError(.payloadTooLarge, "Value for key \(GoQuote.quote(pair.key.text)) is too large \(sizes)")
     }
 
     private static func operation(_ object: inout JSONObjectReader, datacenter: String) -> TransactionOperation? {
@@ -211,11 +209,43 @@ struct TransactionRequest: Sendable {
     ) -> String? {
         if store.release.has(.unknownVerbs), let refusal = refusal(ofVerbIn: operation) { return refusal }
         if let refusal = settle(&operation, store.release) { return refusal }
-        do { try authorizer.vet(operation) } catch { return error.message }
+        do {
+            let trustsNames = !store.release.has(.transactionNames)
+            try authorizer.vet(trustsNames ? operation : try named(operation, in: store), exemptsConsul: trustsNames)
+        } catch { return error.message }
         guard case .kv("lock", let pair) = operation, store.kv.lockDelays.end(for: pair.key, at: now) != nil else {
             return nil
         }
         return "failed to lock key \(GoQuote.quote(pair.key.text)) due to lock delay"
+    }
+
+    /// Returns the operation as permissions judge it: a check belongs to the service that the catalog has for it.
+    ///
+    /// - Throws: if the operation has another name for a known service, or no name for an unknown one.
+    private static func named(_ operation: TransactionOperation, in store: StateStore) throws(ConsulError)
+        -> TransactionOperation
+    {
+        switch operation {
+        case .service(let verb, let service, let node) where verb != "get":
+            let known = store.catalog.service(service.id, onNode: node)?.value.service
+            if known?.name.hasSameBytes(as: service.name) ?? true { return operation }
+            throw .internal(
+                "service name does not match existing service name for service ID \(GoQuote.quote(service.id)) on node "
+                    + GoQuote.quote(node))
+        case .check(let verb, let asked) where verb != "get":
+            if asked.node.isEmpty || asked.id.isEmpty {
+                throw .internal("check lookup failed: failed check lookup: \(StateRefusal.missingValue)")
+            }
+            var check = store.catalog.check(asked.id, onNode: asked.node)?.value ?? asked
+            if let known = store.catalog.service(check.serviceID, onNode: check.node), !check.serviceID.isEmpty {
+                check.serviceName = known.value.service.name
+            } else if !check.serviceID.isEmpty && check.serviceName.isEmpty {
+                throw .internal(
+                    "unknown service ID \(GoQuote.quote(check.serviceID)) for check ID \(GoQuote.quote(check.id))")
+            }
+            return .check(verb: verb, check)
+        default: return operation
+        }
     }
 
     /// Returns the error for an unknown verb. Older releases only find it when they run the operation.

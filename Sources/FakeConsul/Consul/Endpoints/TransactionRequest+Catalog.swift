@@ -55,9 +55,7 @@ extension TransactionRequest {
             }
         }
         if object.has(.transactionFields) { service.taggedAddresses = addresses.map(SortedMap.init) }
-        if object.has(.namedPorts) {
-            _ = object.structs("Ports", type: "api.ServicePorts", of: .plain("api.ServicePort")) { ServicePort(&$0) }
-        }
+        if object.has(.namedPorts) { ignorePorts("Ports", &object) }
         ignoreEnterprise(&object)
         ignoreLocality(&object)
         object.read(
@@ -72,6 +70,7 @@ extension TransactionRequest {
         proxy.destinationServiceID = object.string("DestinationServiceID")
         proxy.localServiceAddress = object.string("LocalServiceAddress")
         proxy.localServicePort = object.int("LocalServicePort")
+        if object.has(.meshPorts) { ignorePorts("LocalServicePorts", &object) }
         proxy.localServiceSocketPath = object.string("LocalServiceSocketPath")
         proxy.meshGatewayMode =
             object.struct("MeshGateway", .plain("api.MeshGatewayConfig")) {
@@ -142,6 +141,10 @@ extension TransactionRequest {
     private static func ignoreEnterprise(_ object: inout JSONObjectReader) {
         _ = object.uint64("CreateIndex")
         for name in ["Namespace", "Partition", "PeerName"] { _ = object.string(name) }
+    }
+
+    private static func ignorePorts(_ name: String, _ object: inout JSONObjectReader) {
+        _ = object.structs(name, type: "api.ServicePorts", of: .plain("api.ServicePort")) { ServicePort(&$0) }
     }
 
     private static func ignoreLocality(_ object: inout JSONObjectReader) {

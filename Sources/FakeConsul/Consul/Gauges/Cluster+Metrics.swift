@@ -37,12 +37,15 @@ extension Cluster {
         let isServer = agent.server != nil
         let hostname = gaugeHostname(of: agent)
         var prometheus = MetricsPrometheus(prefix: telemetry.metricsPrefix)
+        let declared = { (metric: Metric) in metric.name == "agent.tls.cert.expiry" ? agent.certificateLabels : [] }
         for metric in shownMetrics ?? Metric.all
-        where metric.isDeclared(onServer: isServer) && agent.metrics.knows(metric) { prometheus.declare(metric) }
+        where metric.isDeclared(onServer: isServer) && agent.metrics.knows(metric) {
+            prometheus.declare(metric, labels: declared(metric))
+        }
         let source = gaugeSource(of: agent)
         // Declared series do not expire.
         for (metric, reading) in gauges(in: source, where: isShown) {
-            let stays = hostname.isEmpty && reading.values.isEmpty && metric.isDeclared(onServer: isServer)
+            let stays = hostname.isEmpty && reading.values == declared(metric) && metric.isDeclared(onServer: isServer)
             guard stays || now - (reading.updated ?? now) <= retention else { continue }
             prometheus.add(reading, of: metric, hostname: hostname)
         }

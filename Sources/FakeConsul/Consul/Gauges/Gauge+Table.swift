@@ -6,17 +6,31 @@ extension Gauge {
 
     // MARK: Agents
 
+    private static let leafLabels = ["datacenter", "kind", "namespace", "partition", "service"]
+
     // swift-format-ignore
     private static let agents: [Gauge] = [
-        .agent("agent.tls.cert.expiry", "Seconds until the agent's certificate ends") { $0.secondsLeftOfCertificate },
+        .agent(
+            "agent.tls.cert.expiry", "Seconds until the agent's certificate ends",
+            labels: ["datacenter", "node", "partition", "role"]
+        ) { $0.secondsLeftOfCertificate },
         .agent("cache.entries_count", "Answers in the agent's cache", old: true) {
             .only($0.agent.cache.count + ($0.agent.server == nil ? 0 : 1))
         },
         .agent("grpc.client.connections", "gRPC connections to servers", labels: ["server_type"]) { _ in
             [Reading(values: ["internal"], value: 1)]
         },
+        .agent(
+            "leaf-certs.cert_expiry", "Seconds until a service's certificate ends", labels: leafLabels, from: .use
+        ) { source in
+            source.leaves { leaf, time in leaf.notAfter.map { (nil, Double($0 - time.seconds)) } }
+        },
+        .agent(
+            "leaf-certs.cert_renewal_failure", "1 if the last renewal of a service's certificate failed",
+            labels: leafLabels + ["reason"], from: .use
+        ) { $0.leaves { leaf, _ in (leaf.failure, leaf.failure == nil ? 0 : 1) } },
         .agent("leaf-certs.entries_count", "Leaf certificates that the agent holds", from: .use) { source in
-            let count = source.cluster.mesh.leafCount(source.agent) + (source.agent.server == nil ? 0 : 1)
+            let count = source.cluster.mesh.leaves(source.agent).count + (source.agent.server == nil ? 0 : 1)
             return count == 0 ? [] : .only(count)
         },
         .agent(

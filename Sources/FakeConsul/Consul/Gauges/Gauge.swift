@@ -91,26 +91,43 @@ struct GaugeSource {
 
     /// The seconds until the agent's certificate for connections to other agents ends. The agent checks once an hour.
     var secondsLeftOfCertificate: [Gauge.Reading] {
-        agent.configuration.tls.certificateEnd.map { secondsLeft(until: $0, checkedSince: agent.startedAt) } ?? []
+        guard watchesCertificates, let end = agent.configuration.tls.certificateEnd else { return [] }
+        return [secondsLeft(until: end, checkedSince: agent.startedAt, agent.certificateLabels)]
+    }
+
+    private var watchesCertificates: Bool { agent.configuration.telemetry.certificate.isEnabled }
+
+    /// Returns a reading for each leaf certificate of the agent. Consul sets them after each attempt to get one, and
+    /// every five minutes.
+    func leaves(_ read: (LeafStatus, Instant) -> (reason: String?, value: Double)?) -> [Gauge.Reading] {
+        cluster.mesh.leaves(agent).compactMap { leaf in
+            guard let tried = leaf.triedAt else { return nil }
+            let time = max(tried, lastCheck(every: .seconds(300), since: agent.startedAt))
+            let labels = [agent.identity.datacenter, "", "default", "default", leaf.service]
+            return read(leaf, time).map {
+                Gauge.Reading(values: labels + ($0.reason.map { [$0] } ?? []), value: $0.value, updated: time)
+            }
+        }
     }
 
     /// Returns the seconds until a certificate of the mesh expires. The leader checks once an hour. On other servers,
     /// the value is NaN. Since Consul 2, the value has a label, and the series without it stays at NaN.
     func secondsLeft(of server: Server, _ notAfter: (CARoot) -> Int64?) -> [GaugeReading] {
         let unknown = GaugeReading(value: .nan, updated: agent.startedAt)
-        guard let leadership = server.leadership, server.expiryGauge.hasValue(at: now),
+        guard watchesCertificates, let leadership = server.leadership, server.expiryGauge.hasValue(at: now),
             let root = server.store.connect.activeRoot, let end = notAfter(root)
         else { return [unknown] }
-        let known = secondsLeft(until: end, checkedSince: leadership.since)
-        guard agent.identity.release.has(.expiryLabels) else { return known }
-        return [unknown]
-            + known.map { GaugeReading(values: [agent.identity.datacenter], value: $0.value, updated: $0.updated) }
+        let labels = agent.identity.release.has(.expiryLabels) ? [agent.identity.datacenter] : []
+        return (labels.isEmpty ? [] : [unknown]) + [secondsLeft(until: end, checkedSince: leadership.since, labels)]
     }
 
-    private func secondsLeft(until end: Int64, checkedSince start: Instant) -> [Gauge.Reading] {
-        let hour = Duration.seconds(3600).nanoseconds
-        let checked = start + .nanoseconds((now - start).nanoseconds / hour * hour)
-        return .only(Double(end - checked.seconds), updated: checked)
+    private func secondsLeft(until end: Int64, checkedSince start: Instant, _ labels: [String]) -> Gauge.Reading {
+        let checked = lastCheck(every: .seconds(3600), since: start)
+        return Gauge.Reading(values: labels, value: Double(end - checked.seconds), updated: checked)
+    }
+
+    private func lastCheck(every interval: Duration, since start: Instant) -> Instant {
+        start + .nanoseconds((now - start).nanoseconds / interval.nanoseconds * interval.nanoseconds)
     }
 
     /// Returns a value for each peering, or none if this agent is not the leader.
@@ -118,6 +135,14 @@ struct GaugeSource {
         cluster.mesh.peerings(agent).map { view in
             Gauge.Reading(values: [view.peering.id, view.peering.name], value: Double(value(view)))
         }
+    }
+}
+
+extension Agent {
+    /// The values of the labels of `agent.tls.cert.expiry`. Older releases have none.
+    var certificateLabels: [String] {
+        guard identity.release.has(.certificateMetrics) else { return [] }
+        return [identity.datacenter, identity.nodeName, "default", identity.isServer ? "server" : "client"]
     }
 }
 

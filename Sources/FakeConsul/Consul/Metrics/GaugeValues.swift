@@ -105,3 +105,14 @@ struct RuntimeGauges {
     var collections: Int { Int((now - startedAt).nanoseconds / Self.collectionInterval.nanoseconds) + 4 }
     var lastCollection: Instant { startedAt + Self.collectionInterval * (collections - 4) }
 }
+
+/// An agent's leaf certificate for a service, as gauges show it.
+struct LeafStatus {
+    let service: String
+    /// The end of the certificate in seconds since 1970; nil if there is none yet.
+    var notAfter: Int64?
+    /// The time of the last attempt to get a certificate.
+    var triedAt: Instant?
+    /// The reason why that attempt failed: `rate_limited` or `signing_error`. Nil if it succeeded.
+    var failure: String?
+}

@@ -46,7 +46,7 @@ extension Metric {
         case boltSize, boltRead, boltStore, boltCapacity, boltTime, boltReads, boltStatistics, walStatistics,
             logVerifier
         // Other
-        case runtimePause, xdsStreamDrained, xdsStreamStart
+        case leafRenewed, leafRefused, leafRateLimited, runtimePause, xdsStreamDrained, xdsStreamStart
 
         var metric: Metric { Metric.events[rawValue] }
     }

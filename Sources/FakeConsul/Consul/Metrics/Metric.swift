@@ -23,7 +23,7 @@ package final class Metric: Sendable {
     /// The name after `telemetry.metrics_prefix`. A star is a placeholder for a word, as in `fsm.config_entry.*`.
     package let name: String
     package let help: String
-    /// The names of the labels, sorted.
+    /// The names of the labels, sorted. Only `reason` may come last, because some series lack it.
     package let labels: [String]
     package let scope: Scope
     package let beginning: Beginning

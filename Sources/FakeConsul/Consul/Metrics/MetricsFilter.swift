@@ -70,6 +70,7 @@ extension AgentConfiguration {
         let release = simulation.release
         return (raft.logStore.backend == "boltdb" ? ["raft.wal."] : [])
             + (release.has(.noDoubledMetrics) ? ["consul.members.", "consul.state."] : [])
+            + (release.has(.certificateMetrics) ? [] : ["leaf-certs.cert_", "leaf-certs.renewal_"])
             + (release.has(.noRaftMetrics) ? ["memberlist.", "raft.", "serf."] : [])
     }
 }

@@ -29,12 +29,12 @@ struct MetricsPrometheus {
         return text
     }
 
-    /// Adds the series without labels, at zero, that Consul declares at its start.
-    mutating func declare(_ metric: Metric) {
+    /// Adds the series at zero that Consul declares at its start. Most have no labels.
+    mutating func declare(_ metric: Metric, labels: [String] = []) {
         let names = metric.startWords.isEmpty ? [metric.name] : metric.startWords.map { metric.named($0) }
         for name in names {
             let lines = metric.kind == .summary ? Self.summary([], sum: 0, count: 0) : [("", [], 0)]
-            for name in metric.emitted(as: name) { put(metric, name, [], lines) }
+            for name in metric.emitted(as: name) { put(metric, name, Array(zip(metric.labels, labels)), lines) }
         }
     }
 
@@ -51,7 +51,8 @@ struct MetricsPrometheus {
     mutating func add(_ reading: GaugeReading, of metric: Metric, hostname: String) {
         let key = MetricsKey(metric, reading.values)
         let host = hostname.isEmpty ? "" : hostname + "."
-        for name in key.names { put(metric, host + name, Array(key.labels), [("", [], reading.value)]) }
+        let labels = key.labels.sorted { $0.0 < $1.0 }
+        for name in key.names { put(metric, host + name, labels, [("", [], reading.value)]) }
     }
 
     mutating func add(process readings: [GaugeReading], of metric: Metric) {

@@ -6,6 +6,8 @@ struct ConnectProxyConfig: PlainGoStruct, Equatable, Sendable {
     var destinationServiceName = "", destinationServiceID = ""
     var localServiceAddress = ""
     var localServicePort = 0
+    /// Named ports of the service. Only the catalog takes them: agents need Consul Enterprise for that.
+    var localServicePorts: [ServicePort] = []
     var localServiceSocketPath = ""
     /// `transparent`, `direct` or empty.
     var mode = ""
@@ -27,7 +29,9 @@ struct ConnectProxyConfig: PlainGoStruct, Equatable, Sendable {
         adding: [
             "DestinationServiceNameSnake string=destination_service_name",
             "DestinationServiceIDSnake string=destination_service_id",
-            "LocalServiceAddressSnake string=local_service_address", "LocalServicePortSnake int=local_service_port",
+            "LocalServiceAddressSnake string=local_service_address",
+            "LocalServicePortsSnake structs.ServicePorts=local_service_ports @meshPorts",
+            "LocalServicePortSnake int=local_service_port",
             "LocalServiceSocketPathSnake string=local_service_socket_path",
             "MeshGatewaySnake structs.MeshGatewayConfig=mesh_gateway",
             "TransparentProxySnake structs.TransparentProxyConfig=transparent_proxy",
@@ -44,6 +48,11 @@ struct ConnectProxyConfig: PlainGoStruct, Equatable, Sendable {
         field("DestinationServiceID", &destinationServiceID, [.omitEmpty, .snakeCase])
         field("LocalServiceAddress", &localServiceAddress, [.omitEmpty, .snakeCase])
         field("LocalServicePort", &localServicePort, [.omitEmpty, .snakeCase])
+        if field.has(.meshPorts) {
+            field(
+                "LocalServicePorts", &localServicePorts, [.omitEmpty, .snakeCase, .unfiltered],
+                type: "structs.ServicePorts")
+        }
         field("LocalServiceSocketPath", &localServiceSocketPath, [.omitEmpty, .snakeCase])
         field("Mode", &mode, type: "structs.ProxyMode")
         field("Config", &config, .omitEmpty)
@@ -179,6 +188,8 @@ struct Upstream: PlainGoStruct, Equatable, Sendable {
     var destinationType = ""
     var destinationNamespace = "", destinationPartition = "", destinationPeer = ""
     var destinationName = ""
+    /// The name of a port of the destination. Only the catalog takes it.
+    var destinationPort = ""
     var datacenter = ""
     var localBindAddress = ""
     var localBindPort = 0
@@ -205,8 +216,9 @@ struct Upstream: PlainGoStruct, Equatable, Sendable {
         adding: [
             "DestinationTypeSnake string=destination_type", "DestinationPartitionSnake string=destination_partition",
             "DestinationNamespaceSnake string=destination_namespace", "DestinationPeerSnake string=destination_peer",
-            "DestinationNameSnake string=destination_name", "LocalBindAddressSnake string=local_bind_address",
-            "LocalBindPortSnake int=local_bind_port", "LocalBindSocketPathSnake string=local_bind_socket_path",
+            "DestinationNameSnake string=destination_name", "DestinationPortSnake string=destination_port @meshPorts",
+            "LocalBindAddressSnake string=local_bind_address", "LocalBindPortSnake int=local_bind_port",
+            "LocalBindSocketPathSnake string=local_bind_socket_path",
             "LocalBindSocketModeSnake string=local_bind_socket_mode",
             "MeshGatewaySnake structs.MeshGatewayConfig=mesh_gateway",
         ])
@@ -217,6 +229,7 @@ struct Upstream: PlainGoStruct, Equatable, Sendable {
         field("DestinationPartition", &destinationPartition, [.omitEmpty, .snakeCase])
         field("DestinationPeer", &destinationPeer, [.omitEmpty, .snakeCase])
         field("DestinationName", &destinationName, .snakeCase)
+        if field.has(.meshPorts) { field("DestinationPort", &destinationPort, [.omitEmpty, .snakeCase]) }
         field("Datacenter", &datacenter)
         field("LocalBindAddress", &localBindAddress, [.omitEmpty, .snakeCase])
         field("LocalBindPort", &localBindPort, [.omitEmpty, .snakeCase])

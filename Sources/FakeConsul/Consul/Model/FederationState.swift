@@ -29,4 +29,9 @@ struct FederationState: GoStruct, Sendable {
         field("PrimaryModifyIndex", &primaryModifyIndex)
         field.indexes(&indexes)
     }
+
+    func write(to json: inout JSONWriter) {
+        json.showsNil = true
+        json.object { visit(by: &$0) }
+    }
 }

@@ -6,7 +6,9 @@ extension SortedMap: GoValue where Value: GoElement {
     static var filterKind: FilterKind? { Value.filterKind.map { .map($0) } }
     var isOmitted: Bool { isEmpty }
     var filterValue: FilterValue? { .lookup(count: count) { self[$0]?.filterValue } }
-    var structureHash: StructureHash { .map(pairs.map { (key: .string($0.key), value: $0.value.structureHash) }) }
+    func structureHash(_ release: ConsulRelease) -> StructureHash {
+        .map(pairs.map { (key: .string($0.key), value: $0.value.structureHash(release)) })
+    }
 
     static func read(_ name: String, or alias: String?, type: String?, from object: inout JSONObjectReader) -> Self? {
         object.entries(name, type ?? "map[string]" + Value.typeName) { Value.decode($1, of: name, at: $2, in: &$0) }
@@ -36,7 +38,7 @@ extension GoName {
     static var filterKind: FilterKind? { .string }
     var isOmitted: Bool { name.isEmpty }
     var filterValue: FilterValue? { .string(name) }
-    var structureHash: StructureHash { .string(name) }
+    func structureHash(_ release: ConsulRelease) -> StructureHash { .string(name) }
 
     func write(to json: inout JSONWriter) { json.string(name) }
 
@@ -57,7 +59,7 @@ extension GoChoice {
     static var filterKind: FilterKind? { .string }
     var isOmitted: Bool { rawValue.isEmpty }
     var filterValue: FilterValue? { .string(rawValue) }
-    var structureHash: StructureHash { .string(rawValue) }
+    func structureHash(_ release: ConsulRelease) -> StructureHash { .string(rawValue) }
 
     func write(to json: inout JSONWriter) { json.string(rawValue) }
 

@@ -3,23 +3,27 @@
 extension NodeService {
     /// Returns the catalog's validation errors in Consul's words and order
     /// (`consul agent/structs NodeService.Validate`).
-    func refusals() -> [String] {
+    func refusals(_ release: ConsulRelease) -> [String] {
         var refusals: [String] = []
+        if release.has(.zoneNeedsRegion), let locality, locality.region.isEmpty, !locality.zone.isEmpty {
+            refusals.append("zone cannot be set without region")
+        }
         if kind == .connectProxy {
             if hasNamedPorts { refusals.append("Ports cannot be set for a \(kind.name)") }
             if port == 0 && socketPath.isEmpty { refusals.append("Port or SocketPath must be set for a \(kind.name)") }
         }
-        refusals += refusalsForAgent()
-        if hasNamedPorts && port != 0 { refusals.append("Cannot set both Port and Ports") }
+        refusals += refusalsForAgent(release)
+        let mayHaveBoth = kind == .connectProxy && release.has(.meshPorts)
+        if hasNamedPorts && port != 0 && !mayHaveBoth { refusals.append("Cannot set both Port and Ports") }
         if let refusal = ports?.refusal { refusals.append(refusal) }
         return refusals
     }
 
     /// Returns the validation errors for a registration with an agent. An agent can assign a missing port, so that is
     /// no error here (`ValidateForAgent`).
-    func refusalsForAgent() -> [String] {
+    func refusalsForAgent(_ release: ConsulRelease) -> [String] {
         var refusals: [String] = []
-        if kind == .connectProxy { refusals += proxyRefusals() }
+        if kind == .connectProxy { refusals += proxyRefusals(release) }
         if kind.isGateway { refusals += gatewayRefusals() }
         refusals += sidecarRefusals()
         if connect.native && port == 0 && socketPath.isEmpty {
@@ -28,7 +32,18 @@ extension NodeService {
         return refusals
     }
 
-    private func proxyRefusals() -> [String] {
+    /// Returns an agent's error for named ports in the mesh, or nil (`validateEnterpriseMeshPortConfig`).
+    func meshPortsRefusal(isSidecar: Bool) -> String? {
+        let isProxy = kind == .connectProxy
+        let isInMesh = isSidecar || isProxy || connect.sidecarService != nil
+        if hasNamedPorts && isInMesh || isProxy && !proxy.localServicePorts.isEmpty {
+            return "named service ports in the service mesh require Consul Enterprise"
+        }
+        guard isProxy, proxy.upstreams.contains(where: { !$0.destinationPort.isEmpty }) else { return nil }
+        return "destination port routing requires Consul Enterprise"
+    }
+
+    private func proxyRefusals(_ release: ConsulRelease) -> [String] {
         var refusals: [String] = []
         if proxy.destinationServiceName.allSatisfy(\.isWhitespace) {
             refusals.append("Proxy.DestinationServiceName must be non-empty for Connect proxy services")
@@ -38,20 +53,21 @@ extension NodeService {
         }
         if connect.native { refusals.append("A Proxy cannot also be Connect Native, only typical services") }
         if let refusal = proxy.config?.metricsSocketRefusal { refusals.append("Proxy." + refusal) }
-        return refusals + upstreamRefusals() + proxy.expose.refusals()
+        return refusals + upstreamRefusals(release) + proxy.expose.refusals()
     }
 
-    private func upstreamRefusals() -> [String] {
+    private func upstreamRefusals(_ release: ConsulRelease) -> [String] {
         var refusals: [String] = []
         var keys: [String] = []
         var addresses: [String] = []
         for upstream in proxy.upstreams {
+            let key = upstream.key(release)
             if let refusal = upstream.refusal() {
                 refusals.append(refusal)
-            } else if keys.contains(upstream.key) {
-                refusals.append("upstreams cannot contain duplicates of \(upstream.key)")
+            } else if keys.contains(key) {
+                refusals.append("upstreams cannot contain duplicates of \(key)")
             } else {
-                keys.append(upstream.key)
+                keys.append(key)
                 if addresses.contains(upstream.bindAddress), !upstream.centrallyConfigured {
                     refusals.append(
                         "upstreams cannot contain duplicates by local bind address and port or unix path; "
@@ -100,7 +116,7 @@ extension NodeService {
 
 extension [ServicePort] {
     /// Consul's error for the first invalid port, or nil (`ServicePorts.Validate`).
-    fileprivate var refusal: String? {
+    var refusal: String? {
         var names: Set<[UInt8]> = []
         var hasDefault = isEmpty
         for port in self {
@@ -123,11 +139,12 @@ extension JSONValue {
 
 extension Upstream {
     /// The upstream's unique key in its proxy, as Consul prints it.
-    var key: String {
-        let parts = [
+    fileprivate func key(_ release: ConsulRelease) -> String {
+        var parts = [
             ("type", destinationType), ("name", destinationName), ("partition", destinationPartition),
             ("namespace", destinationNamespace), ("peer", destinationPeer), ("datacenter", datacenter),
         ]
+        if release.has(.meshPorts) { parts.insert(("port", destinationPort), at: 2) }
         return "[" + parts.map { "\($0.0)=\(GoQuote.quote($0.1))" }.joined(separator: ", ") + "]"
     }
 

@@ -32,9 +32,10 @@ extension ServiceDefinition {
     /// sidecar (`consul agent/sidecar_service.go`).
     ///
     /// - Throws: what Consul says behind `Invalid SidecarService: `.
-    func sidecarRegistration(token: String) throws(ConsulError) -> ServiceDefinition? {
+    func sidecarRegistration(token: String, _ release: ConsulRelease) throws(ConsulError) -> ServiceDefinition? {
         guard let definition = sidecar.first else { return nil }
-        let parent = nodeService
+        var parent = nodeService
+        if release.has(.meshPorts) { parent.port = parent.defaultPort }
         var service = definition.nodeService
         service.id = parent.id + "-sidecar-proxy"
         if service.meta != nil, let refusal = Metadata.refusal(ofService: service.meta, kind: service.kind) {

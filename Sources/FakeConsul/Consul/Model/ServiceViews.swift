@@ -127,7 +127,7 @@ struct AgentServiceView: Filterable, JSONWritable, Sendable {
         for index in shown.proxy.upstreams.indices { shown.proxy.upstreams[index].centrallyConfigured = false }
         var fields = shown.hashedFields(release, except: "Locality", "Proxy", "Connect")
         fields.append(("ContentHash", .string("")))
-        fields.append(("Proxy", service.kind.isProxy ? shown.proxy.structureHash : .none))
+        fields.append(("Proxy", service.kind.isProxy ? shown.proxy.structureHash(release) : .none))
         fields.append(("Connect", service.connect.native ? Self.native : .none))
         return .structure("AgentService", fields)
     }

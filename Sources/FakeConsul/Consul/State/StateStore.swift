@@ -6,6 +6,8 @@
 /// `store.sessions` is short for `store.tables.sessions`.
 @dynamicMemberLookup final class StateStore {
     var release: ConsulRelease
+    /// The range of the services' virtual IPs, from the server's configuration.
+    var virtualRange = VirtualIPs.standardRange
     /// Unchecked, because several tables can change at the same time.
     @exclusivity(unchecked) var tables = StateSnapshot()
     let healthCache = HealthCache()

@@ -18,6 +18,8 @@ final class LeafCertificates {
         fileprivate var rotationStart: Instant?
         fileprivate var rateLimitErrors = 0
         fileprivate var askedAt: Instant
+        /// The time of the last request to the leader, and the label for its failure.
+        fileprivate var attempt: (time: Instant, failure: String?)?
 
         var index: UInt64 { certificate?.index ?? 0 }
     }
@@ -51,7 +53,13 @@ final class LeafCertificates {
 
     private var now: Instant { cluster.now }
 
-    var count: Int { entries.count }
+    var statuses: [LeafStatus] {
+        entries.sorted { $0.key < $1.key }.map { key, entry in
+            LeafStatus(
+                service: key.text, notAfter: entry.certificate?.leaf.notAfter, triedAt: entry.attempt?.time,
+                failure: entry.attempt?.failure)
+        }
+    }
 
     subscript(key: KVKey) -> Entry? { entries[key] }
 
@@ -211,6 +219,8 @@ final class LeafCertificates {
             try view.signLeaf(signed.pem) { issued = $0 }
         } completed: { [unowned self] outcome in
             if case .failure(let error) = outcome { return refused(error, request.key) }
+            entries[request.key]?.attempt = (now, nil)
+            agent.metrics.count(.leafRenewed, at: now)
             issued?.privateKeyPEM = key.pem(with: signed.publicKey)
             finishRefresh(of: request.key, issued: issued)
         }
@@ -218,7 +228,10 @@ final class LeafCertificates {
 
     /// Handles a refusal by the leader. If it is only a rate limit, the agent keeps its certificate and retries later.
     private func refused(_ error: ConsulError, _ key: KVKey) {
-        guard error == .signingRateLimited, let entry = entries[key], entry.certificate != nil else {
+        let isLimited = error == .signingRateLimited
+        entries[key]?.attempt = (now, isLimited ? "rate_limited" : "signing_error")
+        agent.metrics.count(isLimited ? .leafRateLimited : .leafRefused, isLimited ? [] : ["signing_error"], at: now)
+        guard isLimited, let entry = entries[key], entry.certificate != nil else {
             return finishRefresh(of: key, error: error)
         }
         let start = entry.rotationStart ?? now

@@ -50,8 +50,10 @@ enum FederationStateEndpoint: Endpoint {
                 // A datacenter without visible gateways is left out.
                 if !seen.elements.isEmpty { shown[state.datacenter] = seen.elements }
             }
-            return .json(shown, index: view.store.federationStates.index).filtered(hidesSome)
-
+            return .json(index: view.store.federationStates.index) { [shown] json in
+                json.showsNil = true
+                shown.write(to: &json)
+            }.filtered(hidesSome)
         }
     }
 
@@ -76,6 +78,7 @@ final class FederationExchange: LeaderDuty {
     private unowned let primary: any PrimaryMesh
     /// The index at which the datacenter's own state was last written. Nil if it must be written.
     private var writtenIndex: UInt64?
+    private var isPausing = false
 
     init(of leader: any Leader, with primary: any PrimaryMesh) {
         self.leader = leader
@@ -100,8 +103,9 @@ final class FederationExchange: LeaderDuty {
     private func writeOwnState() {
         let store = leader.store
         let index = max(store.catalog.indexes.services(ofKind: .meshGateway), store.federationStates.index)
-        guard writtenIndex.map({ $0 < index }) ?? true else { return }
+        guard !isPausing, writtenIndex.map({ $0 < index }) ?? true else { return }
         writtenIndex = index
+        if leader.identity.release.has(.federationPause) { pause() }
         let datacenter = leader.identity.datacenter
         let state = FederationState(
             datacenter: datacenter, meshGateways: store.catalog.meshGateways, updatedAt: leader.clock)
@@ -111,6 +115,15 @@ final class FederationExchange: LeaderDuty {
             guard case .failure = outcome else { return }
             writtenIndex = nil
             leader.later(Self.retryDelay) { [unowned self] in writeOwnState() }
+        }
+    }
+
+    private func pause() {
+        let interval = leader.configuration.connect.federationInterval
+        isPausing = true
+        leader.later(interval > .zero ? interval : .seconds(5)) { [unowned self] in
+            isPausing = false
+            writeOwnState()
         }
     }
 

@@ -193,13 +193,15 @@ extension HealthCheck {
     }
 }
 
-/// The filter of `consul services exported-services`, which the command applies itself.
-package struct ExportedServiceFilter {
+/// The filter of `consul services exported-services` and `imported-services`, which the commands apply themselves.
+package struct PeeredServiceFilter {
     private let filter: CompiledFilter
 
-    package init(_ text: String) throws(FormatError) { filter = try CompiledFilter(text, for: Entry.filterSchema) }
+    package init(_ text: String, ofImports: Bool) throws(FormatError) {
+        filter = try CompiledFilter(text, for: ofImports ? Entry.importSchema : Entry.filterSchema)
+    }
 
-    /// - Parameter services: the services in the answer of `/v1/exported-services`.
+    /// - Parameter services: the services in the answer of `/v1/exported-services` or `/v1/imported-services`.
     package func apply(to services: [JSONValue]) -> [JSONValue] { services.filter { filter.matches(Entry(json: $0)) } }
 
     /// A service, or its consumers.
@@ -209,6 +211,10 @@ package struct ExportedServiceFilter {
         static let filterSchema = FilterSchema(
             ("Service", .string), ("Partition", .string), ("Namespace", .string),
             ("Consumers", .record(FilterSchema(("Peers", .strings), ("Partitions", .strings)))))
+
+        static let importSchema = FilterSchema(
+            ("Service", .string), ("Partition", .string), ("Namespace", .string), ("SourcePeer", .string),
+            ("SourcePartition", .string))
 
         func filterValue(_ field: String) -> FilterValue? {
             switch field {

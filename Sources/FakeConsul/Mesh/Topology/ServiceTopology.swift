@@ -202,7 +202,12 @@ struct ServiceTopology {
         } else {
             watch.insert(.table(.virtualIPs))
             move(to: store.catalog.mesh.manualVIPs.index)
-            names += store.catalog.virtualIPs.names
+            names += store.catalog.virtualIPs.names.map { name in
+                // Consul takes a name with a dot for `PORT.SERVICE`.
+                let parts = name.split(separator: ".", maxSplits: 1, omittingEmptySubsequences: false)
+                let hasPort = store.release.has(.portAddresses) && parts.count == 2 && !parts.contains("")
+                return hasPort ? String(parts[1]) : name
+            }
         }
         return SortedMap(names.map { (key: $0.lowercased(), value: $0) }.reversed()).pairs.map(\.value)
     }

@@ -33,6 +33,11 @@ final class Connection: ReadinessHandler {
     /// The timeout for the TLS handshake and the first request.
     private var handshakeTimer: EventID?
     private var hasBegun = false
+    /// The next check of the read timeouts.
+    private var readTimer: EventID?
+    /// The start of the wait for the client: for the rest of a request, or else for the next one.
+    private var waitingSince: Instant
+    private var isBetweenRequests = false
     private unowned let server: HTTPServer
     private var parser: RequestParser
     private var framing = MessageFraming()
@@ -78,6 +83,8 @@ final class Connection: ReadinessHandler {
         limiter = isAdmitted ? options.limiter : nil
         secure = options.tls?.accept()
         parser = RequestParser(remoteAddress: address.text, maxHeadBytes: options.maxHeadBytes)
+        waitingSince = server.loop.now
+        if let timeouts = server.service.readTimeouts(at: listener) { enforce(timeouts) }
         guard let tls = options.tls else { return }
         let limit = isAdmitted ? tls.timeout : Self.refusalTime
         handshakeTimer = server.loop.schedule(after: limit) { [weak self] in self?.isLate() }
@@ -139,6 +146,7 @@ final class Connection: ReadinessHandler {
     }
 
     private func take(_ bytes: UnsafeRawBufferPointer) {
+        if isBetweenRequests { (isBetweenRequests, waitingSince) = (false, server.loop.now) }
         guard let secure else { return parser.feed(bytes) }
         if !hasBegun, let answer = TLSAcceptor.answerToPlainHTTP(bytes) {
             hasBegun = true
@@ -173,6 +181,17 @@ final class Connection: ReadinessHandler {
             server.service.handshakeFailed(with: client, "i/o timeout", at: listener)
         }
         close()
+    }
+
+    /// Closes the connection if the client is late, or else checks again later. So requests need no timers.
+    private func enforce(_ timeouts: ReadTimeouts) {
+        var delay = min(timeouts.head, timeouts.request, timeouts.idle)
+        if outstanding == 0 && unsent == 0 {
+            let limit = isBetweenRequests ? timeouts.idle : parser.isReadingHead ? timeouts.head : timeouts.request
+            delay = min(delay, limit - (server.loop.now - waitingSince))
+        }
+        guard delay > .zero else { return close() }
+        readTimer = server.loop.schedule(after: delay) { [weak self] in self?.enforce(timeouts) }
     }
 
     private func endInput() {
@@ -284,6 +303,7 @@ final class Connection: ReadinessHandler {
 
     private func finish(stays: Bool) {
         outstanding = 0
+        (isBetweenRequests, waitingSince) = (parser.isIdle, server.loop.now)
         if !stays { ending = framing.mustClose ? .linger : .close }
         server.activate(self)
     }
@@ -356,6 +376,7 @@ final class Connection: ReadinessHandler {
         if life == .closed { return }
         life = .closed
         if let timer = handshakeTimer { server.loop.cancel(timer) }
+        if let timer = readTimer { server.loop.cancel(timer) }
         server.loop.close(descriptor)
         limiter?.release(client)
         server.remove(self)

@@ -7,6 +7,9 @@ import LibC
 protocol HTTPService: AnyObject {
     func bodyLimit(for head: RequestHead, at listener: ListenerID) -> Int
 
+    /// Returns the timeouts for a new connection, or nil for none.
+    func readTimeouts(at listener: ListenerID) -> ReadTimeouts?
+
     func received(_ request: Request, id: RequestID, at listener: ListenerID)
 
     /// Reports that the client has half-closed its connection or is gone. Returns true if the request will still be
@@ -19,7 +22,10 @@ protocol HTTPService: AnyObject {
     func handshakeFailed(with client: String, _ reason: String, at listener: ListenerID)
 }
 
-extension HTTPService { func handshakeFailed(with client: String, _ reason: String, at listener: ListenerID) {} }
+extension HTTPService {
+    func readTimeouts(at listener: ListenerID) -> ReadTimeouts? { nil }
+    func handshakeFailed(with client: String, _ reason: String, at listener: ListenerID) {}
+}
 
 /// Manages HTTP listeners and their connections on one event loop.
 final class HTTPServer {

@@ -8,6 +8,11 @@ extension Host: HTTPService {
         return world.api.bodyLimit(path: path, at: ownAgent(listener.agent))
     }
 
+    func readTimeouts(at listener: ListenerID) -> ReadTimeouts? {
+        if listener == .control || listener.agent >= Instance.first { return nil }
+        return ownAgent(listener.agent).configuration.readTimeouts
+    }
+
     func received(_ request: Request, id: RequestID, at listener: ListenerID) {
         if listener == .control { return receivedControl(request, id: id) }
         if listener.agent >= Instance.first { return world.received(request, id: id, at: listener.agent) }

@@ -44,17 +44,17 @@ struct ACLKind {
     static let token = ACLKind(
         record: .token, id: "AccessorID", aliases: ["anonymous": "00000000-0000-0000-0000-000000000002"],
         fields: [
-            Field(flag: "accessor", member: "AccessorID", isFixed: true),
+            Field(flag: "name", member: "Name"), Field(flag: "accessor", member: "AccessorID", isFixed: true),
             Field(flag: "secret", member: "SecretID", isFixed: true),
             Field(flag: "expires-ttl", member: "ExpirationTTL", type: "duration", isFixed: true),
         ],
-        rows: [
+        rows: Subcommand.since(.tokenNames, ["Name"]) + [
             "AccessorID", "SecretID", "Partition", "Namespace", "Description", "Local", "Auth Method", "Create Time",
             "Expiration Time",
         ], width: 18,
-        members: "CreateIndex:0 ModifyIndex:0 AccessorID SecretID Description Policies? Roles? ServiceIdentities? "
-            + "NodeIdentities? TemplatedPolicies? Local:false AuthMethod? ExpirationTTL? ExpirationTime? "
-            + "CreateTime:null Hash? Namespace? Partition? AuthMethodNamespace?")
+        members: "CreateIndex:0 ModifyIndex:0 Name? AccessorID SecretID Description Policies? Roles? "
+            + "ServiceIdentities? NodeIdentities? TemplatedPolicies? Local:false AuthMethod? ExpirationTTL? "
+            + "ExpirationTime? CreateTime:null Hash? Namespace? Partition? AuthMethodNamespace?")
 
     static let policy = ACLKind(
         record: .policy,
@@ -81,11 +81,14 @@ struct ACLKind {
             Field(flag: "display-name", member: "DisplayName"),
             Field(flag: "max-token-ttl", member: "MaxTokenTTL", type: "duration"),
             Field(flag: "token-locality", member: "TokenLocality"),
+            Field(flag: "token-name-format", member: "TokenNameFormat"),
         ],
-        rows: ["Name", "Type", "Partition", "Namespace", "DisplayName", "Description", "MaxTokenTTL", "TokenLocality"],
-        heading: "Name", width: 15,
+        rows: [
+            "Name", "Type", "Partition", "Namespace", "DisplayName", "Description", "MaxTokenTTL", "TokenLocality",
+            "TokenNameFormat",
+        ], heading: "Name", width: 15,
         members: "MaxTokenTTL? Name Type DisplayName? Description? TokenLocality? Config:null CreateIndex:0 "
-            + "ModifyIndex:0 NamespaceRules? Namespace? Partition?")
+            + "ModifyIndex:0 NamespaceRules? Namespace? Partition? TokenNameFormat?")
 
     static let bindingRule = ACLKind(
         record: .bindingRule, required: ["method", "bind-type", "bind-name"],

@@ -32,8 +32,8 @@ struct ACLRecords {
     ///
     /// - Parameter command: the last word of the command, such as `read`.
     func selected(_ command: String) throws -> String {
-        // The name that `role update` gets is a new one.
-        let name = kind.record == .role && command == "update" ? "" : call.text("name")
+        // The name that `role update` and `token update` get is a new one.
+        let name = [.role, .token].contains(kind.record) && command == "update" ? "" : call.text("name")
         var prefix = call.text(kind.record == .token ? "accessor-id" : "id")
         if prefix.isEmpty, kind.record == .token, !call.lacks("id") {
             let advice = "Use the -accessor-id parameter"
@@ -131,13 +131,16 @@ extension CommandCall {
 extension ACLKind {
     /// The record as Consul's Go API writes it.
     func json(of record: JSONValue, isListed: Bool = false) -> JSONValue {
-        .object(
-            members.split(separator: " ").compactMap { member in
+        var members = members.split(separator: " ")
+        // In lists, the name of a token comes first.
+        if isListed, self.record == .token { members = ["Name?"] + members.filter { $0 != "Name?" } }
+        return .object(
+            members.compactMap { member in
                 let parts = member.split(separator: ":")
                 let isOptional = member.hasSuffix("?")
                 let name = String(isOptional ? parts[0].dropLast() : parts[0])
                 // Lists leave out what can be long.
-                if isListed, name == "Rules" || name == "Config" { return nil }
+                if isListed, ["Rules", "Config", "TokenNameFormat"].contains(name) { return nil }
                 if let value = record[name], value != .null {
                     if isOptional, value == .string("") || value == .array([]) { return nil }
                     switch name {
@@ -172,16 +175,16 @@ extension ACLKind {
     func rows(of record: JSONValue, isListed: Bool = false, showsMeta: Bool) -> [String] {
         let optional = [
             "Partition", "Namespace", "DisplayName", "MaxTokenTTL", "TokenLocality", "Auth Method", "Expiration Time",
-            "BindVars",
+            "BindVars", "TokenNameFormat",
         ]
-        let hidden = isListed ? [heading, "MaxTokenTTL", "TokenLocality"] : []
+        let hidden = isListed ? [heading, "MaxTokenTTL", "TokenLocality", "TokenNameFormat"] : []
         let width = isListed ? 14 : width
         var labels = rows.filter { !hidden.contains($0) }
         if showsMeta { labels += (members.contains("Hash") ? ["Hash"] : []) + ["Create Index", "Modify Index"] }
         return labels.compactMap { label in
             let value = Self.value(label, of: record, isListed: isListed)
             if value.isEmpty, optional.contains(label) { return nil }
-            return "\(label):" + String(repeating: " ", count: width - label.count - 1) + value
+            return "\(label):" + String(repeating: " ", count: max(1, width - label.count - 1)) + value
         }
     }
 

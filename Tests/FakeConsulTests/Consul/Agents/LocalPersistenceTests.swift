@@ -25,6 +25,17 @@ struct LocalPersistenceTests {
         expectEqual(after.agent.runners["service:web"]?.type.ttl, .seconds(3600))
     }
 
+    @Test(arguments: [(ConsulRelease.v1_22, true), (.v2_0, false)])
+    func sidecarWithOwnChecks_getsTheDefaultOnes_inARestart(release: ConsulRelease, getsThem: Bool) throws {
+        let before = LocalHarness { ($0.dataDirectory, $0.release) = ("/data", release) }
+        var sidecar = ServiceRegistration(service: NodeService(id: "p", name: "p"), isSidecar: true)
+        sidecar.checks = [try CheckTypeTests.decode(#"{"TTL":"1h"}"#)]
+        try before.request { [sidecar] in try $0.add(sidecar, at: $1) }
+        let after = LocalHarness { ($0.dataDirectory, $0.release) = ("/data", release) }
+        after.perform { $0.load(Self.files(before.files), at: $1) }
+        expectEqual(after.agent.state.checks(ofService: "p").count, getsThem ? 3 : 1)
+    }
+
     /// Else the agent would write it to the catalog again.
     @Test func service_isTheSame_afterARestart() throws {
         let before = LocalHarness { $0.dataDirectory = "/data" }

@@ -7,7 +7,7 @@ import Testing
 
 struct NodeServiceValidationTests {
     private func refusals(_ text: String) throws -> [String] {
-        try NodeService.shape.read(text) { NodeService(&$0) }.refusals()
+        try NodeService.shape.read(text) { NodeService(&$0) }.refusals(.v1_22)
     }
 
     @Test(arguments: [

@@ -36,7 +36,7 @@ struct ServiceDefinitionTests {
         let definition = try Self.decode(
             #"{"Name":"web","ID":"w1","Port":80,"Tags":["t"],"Meta":{"k":"v"},"Address":"10.0.0.1","#
                 + #""Connect":{"SidecarService":{}}}"#)
-        let sidecar = try require(definition.sidecarRegistration(token: "secret"))
+        let sidecar = try require(definition.sidecarRegistration(token: "secret", .standard))
         expectEqual(sidecar.service.id, "w1-sidecar-proxy")
         expectEqual(sidecar.service.name, "web-sidecar-proxy")
         expectEqual(sidecar.service.kind, .connectProxy)
@@ -53,7 +53,7 @@ struct ServiceDefinitionTests {
     @Test func sidecar_hasItsOwnTokenAndName() throws {
         let definition = try Self.decode(
             #"{"Name":"web","Connect":{"sidecar_service":{"Name":"p","Port":9,"Token":"t"}}}"#)
-        let sidecar = try require(definition.sidecarRegistration(token: "secret"))
+        let sidecar = try require(definition.sidecarRegistration(token: "secret", .standard))
         expectEqual(sidecar.service.name, "p")
         expectEqual(sidecar.service.port, 9)
         expectEqual(sidecar.token, "t")

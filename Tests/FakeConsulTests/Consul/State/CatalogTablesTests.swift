@@ -22,13 +22,16 @@ struct CatalogTablesTests {
 
     @Test func virtualIPs_countUp_andTheLastFreedComesFirst() {
         var addresses = VirtualIPs()
-        expect(addresses.assign(to: "a") == "240.0.0.1" && addresses.assign(to: "b") == "240.0.0.2")
-        expectEqual(addresses.assign(to: "A"), "240.0.0.1")
+        let range = VirtualIPs.standardRange
+        expect(
+            addresses.assign(to: "a", in: range) == "240.0.0.1" && addresses.assign(to: "b", in: range) == "240.0.0.2")
+        expectEqual(addresses.address(of: "A", in: range), "240.0.0.1")
         addresses.free("a")
         addresses.free("b")
         addresses.free("none")
-        expect(addresses.address(of: "a") == nil)
-        expect(addresses.assign(to: "c") == "240.0.0.2" && addresses.assign(to: "d") == "240.0.0.3")
+        expect(addresses.address(of: "a", in: range) == nil)
+        expect(
+            addresses.assign(to: "c", in: range) == "240.0.0.2" && addresses.assign(to: "d", in: range) == "240.0.0.3")
     }
 
     @Test func kindNames_areOnceEach_andTheirIndexMoves() {

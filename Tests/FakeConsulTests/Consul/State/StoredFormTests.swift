@@ -22,13 +22,13 @@ struct StoredFormTests {
     }
 
     @Test func commands_keepTheirBytes() throws {
-        try expect("e94c255c0aae9ec2", CommandBinaryTests.commands)
-        try expect("13442a20f728a078", Samples.registrations)
-        try expect("d988632a54556025", Samples.accessControl)
+        try expect("24004603f443bca3", CommandBinaryTests.commands)
+        try expect("35fbc8316abdb51e", Samples.registrations)
+        try expect("57e1a73e9cc65052", Samples.accessControl)
         try expect("20fe6ff03c470a72", Samples.peerings)
         try expect("eca8f1200e6b59ae", Samples.certificates())
         try expect("6d4502d347f2a233", Samples.configEntries())
-        try expect("d0023ae5bd0c8dd6", Samples.others)
+        try expect("076e1f15b01b019a", Samples.others)
     }
 
     @Test func raftRecords_keepTheirBytes() throws {
@@ -39,7 +39,7 @@ struct StoredFormTests {
             .vote(term: 3, votedFor: ServerID("a")), .vote(term: 0, votedFor: nil), .truncate(from: 300),
         ]
         let entries = LogEntryBinaryTests.kinds.map { LogEntryBinaryTests.entry(300, term: 7, $0) }
-        try expect("0b047746a4a4c888", records + entries.map { .entry($0) })
+        try expect("17c522461be0eed8", records + entries.map { .entry($0) })
     }
 
     @Test func tables_keepTheirBytes() throws {
@@ -72,16 +72,16 @@ struct StoredFormTests {
         for (table, digest) in zip(WholeSnapshotTests.tables(of: state), Self.tables) {
             expectEqual("\(table.name) \(self.digest(table.bytes))", digest)
         }
-        try expect("f6c706440ecb1293", [state])
+        try expect("160909adf6c6d388", [state])
     }
 
     private static let tables = [
-        "kv 61b49476ed3c4ee0", "sessions 0d2eb030a0c705a3", "catalog c09ef410d0cf7d79",
+        "kv 61b49476ed3c4ee0", "sessions 0d2eb030a0c705a3", "catalog 283b2eb2b3be576b",
         "catalog indexes 2bdb33c1c321ca65", "kind names 385c2449f6a8daab", "virtual IPs b814332764ae4337",
-        "acl b67e2366efbc3cfd", "gateway services eadd816ba893f040", "mesh topology 01870e6f7e40db01",
+        "acl 8e8a19ca7679108a", "gateway services eadd816ba893f040", "mesh topology 01870e6f7e40db01",
         "manual VIPs 379acbf62e1dc51a", "coordinates e9f89c16dfcf542c", "queries de25f29fdaeeb6eb",
-        "federation states 3867f5fb736061a8", "entries 594838e4cd433a2e", "connect 2d6e2e37c8e69b94",
-        "peerings 154aa27bea6bd0c1", "trust bundles a268eb221c0c9b22", "imported 4d03fdede1cb14d5",
+        "federation states 2cff60fc7561fefc", "entries 594838e4cd433a2e", "connect 2d6e2e37c8e69b94",
+        "peerings 154aa27bea6bd0c1", "trust bundles a268eb221c0c9b22", "imported 3f17862ae85883b5",
     ]
 }
 
@@ -101,7 +101,7 @@ extension Samples {
         catalog.indexes.moveService("web", to: 7)
         catalog.indexes.moveKind(.connectProxy, to: 8)
         catalog.kindNames.insert("web", kind: .connectProxy, index: 9)
-        for name in ["a", "b", "c"] { _ = catalog.virtualIPs.assign(to: name) }
+        for name in ["a", "b", "c"] { _ = catalog.virtualIPs.assign(to: name, in: VirtualIPs.standardRange) }
         catalog.virtualIPs.free("b")
         catalog.mesh.manualVIPs.set(["1.1.1.1"], of: "a")
         catalog.mesh.manualVIPs.move(to: 10)

@@ -29,6 +29,28 @@ import Testing
         expectEqual(unknown.errors, "CONSUL_SIM_CONSUL_VERSION: must be \(ConsulRelease.form), not \"1.15\"\n")
     }
 
+    @Test func token_getsAName_andKeepsItInAnUpdate() async throws {
+        let secret = ACLWorld.management
+        let consul = try await FakeConsul.start(
+            configuration: #"{"acl":{"enabled":true,"tokens":{"initial_management":"\#(secret)"}}}"#,
+            consulVersion: .v2_0)
+        func token(_ verb: String, _ flags: String...) async throws -> String {
+            let environment = [ConsulRelease.variable: "2.0", "CONSUL_HTTP_ADDR": consul.address]
+            let arguments = ["acl", "token", verb, "-token=\(secret)"] + flags
+            return try await BuiltCommand.run(
+                arguments, environment: environment, in: URL(fileURLWithPath: folder.path)
+            ).output
+        }
+        let id = "11111111-2222-3333-4444-555555555555"
+        try await expect(
+            token("create", "-name=a", "-accessor=\(id)", "-service-identity=web").hasPrefix("Name:             a\n"))
+        try await expect(token("update", "-accessor-id=\(id)", "-description=x").hasPrefix("Name:             a\n"))
+        try await expect(token("update", "-accessor-id=\(id)", "-name=b").hasPrefix("Name:             b\n"))
+        try await expect(
+            run("acl", "token", "create", "-name=a").errors.hasPrefix("flag provided but not defined: -name"))
+        await consul.stop()
+    }
+
     @Test func scenario_keepsItsRelease_whateverTheEnvironmentSays() async throws {
         let story =
             #"consul_version = "1.22" config { disable_kv_key_validation = true } expect { that = "leader elected" }"#

@@ -25,6 +25,33 @@ import Testing
         server.stop()
     }
 
+    private static let short = Duration.milliseconds(20), long = Duration.seconds(600)
+
+    @Test(arguments: [
+        (ReadTimeouts(head: short, request: long, idle: long), ""),
+        (
+            ReadTimeouts(head: long, request: short, idle: long),
+            "PUT /a HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\nh"
+        ), (ReadTimeouts(head: long, request: long, idle: short), "GET /a HTTP/1.1\r\nHost: x\r\n\r\n"),
+    ]) func connection_isClosed_whenTheClientIsLate(timeouts: ReadTimeouts, sent: String) throws {
+        let server = try TestHTTPServer(timeouts: timeouts)
+        let client = try TestClient(port: server.port)
+        if !sent.isEmpty { try client.send(sent) }
+        expectEqual(client.readToEnd(), sent == get ? answer("GET /a 0") : "")
+        expect(server.eventually { $1.connectionCount == 0 })
+        server.stop()
+    }
+
+    @Test func parkedRequest_outlivesTheIdleTimeout() throws {
+        let server = try TestHTTPServer(timeouts: ReadTimeouts(head: Self.long, request: Self.long, idle: Self.short))
+        let client = try TestClient(port: server.port)
+        try client.send("GET /park HTTP/1.1\r\nHost: x\r\n\r\n")
+        expect(server.eventually { owner, _ in owner.parkedCount == 1 })
+        _ = server.onLoop { owner, _ in _ = owner.loop.schedule(after: Self.short * 5) { owner.answerParked("woken") } }
+        expectEqual(client.readToEnd(), answer("woken"))
+        server.stop()
+    }
+
     @Test func pipelinedRequests_areAnsweredInOrder_whenOneIsParked() throws {
         let server = try TestHTTPServer()
         let client = try TestClient(port: server.port)

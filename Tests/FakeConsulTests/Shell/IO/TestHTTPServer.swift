@@ -14,10 +14,13 @@ final class TestHTTPServer: HTTPService, EventLoop.Core, @unchecked Sendable {
     private var hungUp: [RequestID] = []
 
     private var failures: [String] = []
+    private let timeouts: ReadTimeouts?
 
-    init(maxPerClient: Int = 200, address: ListenAddress = .tcp(ip: "127.0.0.1", port: 0), tls: TLSAcceptor? = nil)
-        throws
-    {
+    init(
+        maxPerClient: Int = 200, address: ListenAddress = .tcp(ip: "127.0.0.1", port: 0), tls: TLSAcceptor? = nil,
+        timeouts: ReadTimeouts? = nil
+    ) throws {
+        self.timeouts = timeouts
         let server = HTTPServer(loop: loop, service: self)
         let limiter = ConnectionLimiter(maxPerClient: maxPerClient)
         let options = HTTPServer.ListenOptions(limiter: limiter, tls: tls)
@@ -69,6 +72,8 @@ final class TestHTTPServer: HTTPService, EventLoop.Core, @unchecked Sendable {
     // MARK: HTTPService
 
     func bodyLimit(for head: RequestHead, at listener: ListenerID) -> Int { 1 << 20 }
+
+    func readTimeouts(at listener: ListenerID) -> ReadTimeouts? { timeouts }
 
     func received(_ request: Request, id: RequestID, at listener: ListenerID) {
         switch request.rawPath {

@@ -231,7 +231,9 @@ private struct FieldCutter: FieldVisitor {
 // MARK: Hashes
 
 extension GoStruct {
-    var structureHash: StructureHash { isOmitted ? .none : .structure(Self.clientName, hashedFields(.newest)) }
+    func structureHash(_ release: ConsulRelease) -> StructureHash {
+        isOmitted ? .none : .structure(Self.clientName, hashedFields(release))
+    }
 
     func hashedFields(_ release: ConsulRelease, except skipped: String...) -> [(name: String, value: StructureHash)] {
         var list = HashList(release: release, skipped: skipped)
@@ -250,6 +252,6 @@ private struct HashList: FieldVisitor {
     mutating func visit(_ name: StaticString, _ value: inout some GoValue, _ traits: FieldTraits, type: StaticString?) {
         let name = name.description
         guard traits.isDisjoint(with: [.notInJSON, .onlyStored]), !skipped.contains(name) else { return }
-        fields.append((name, value.structureHash))
+        fields.append((name, value.structureHash(release)))
     }
 }

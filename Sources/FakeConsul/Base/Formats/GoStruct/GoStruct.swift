@@ -85,7 +85,8 @@ protocol GoValue: BinaryCodable, JSONWritable {
     var isOmitted: Bool { get }
     /// Nil for a nil pointer.
     var filterValue: FilterValue? { get }
-    var structureHash: StructureHash { get }
+
+    func structureHash(_ release: ConsulRelease) -> StructureHash
 
     /// Writes the value of a field, without a copy if it is a large struct. Doesn't change it.
     mutating func writeInPlace(to json: inout JSONWriter)

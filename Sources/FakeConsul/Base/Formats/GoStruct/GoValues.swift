@@ -27,7 +27,7 @@ extension String: GoElement {
     static var filterKind: FilterKind? { .string }
     var isOmitted: Bool { isEmpty }
     var filterValue: FilterValue? { .string(self) }
-    var structureHash: StructureHash { .string(self) }
+    func structureHash(_ release: ConsulRelease) -> StructureHash { .string(self) }
 
     static func read(_ name: String, or alias: String?, type: String?, from object: inout JSONObjectReader) -> String? {
         object.string(name, or: alias, type: type ?? typeName)
@@ -51,7 +51,7 @@ extension Bool: GoValue {
     static var filterKind: FilterKind? { .bool }
     var isOmitted: Bool { !self }
     var filterValue: FilterValue? { .bool(self) }
-    var structureHash: StructureHash { .bool(self) }
+    func structureHash(_ release: ConsulRelease) -> StructureHash { .bool(self) }
 
     static func read(_ name: String, or alias: String?, type: String?, from object: inout JSONObjectReader) -> Bool? {
         object.bool(name, or: alias, type: type ?? "bool")
@@ -64,7 +64,7 @@ extension Int: GoValue {
     static var filterKind: FilterKind? { .int }
     var isOmitted: Bool { self == 0 }
     var filterValue: FilterValue? { .int(self) }
-    var structureHash: StructureHash { .int(Int64(self)) }
+    func structureHash(_ release: ConsulRelease) -> StructureHash { .int(Int64(self)) }
 
     static func read(_ name: String, or alias: String?, type: String?, from object: inout JSONObjectReader) -> Int? {
         object.int(name, or: alias, type: type ?? "int")
@@ -78,7 +78,7 @@ extension Double: GoElement {
     static var filterKind: FilterKind? { .float(bits: 64) }
     var isOmitted: Bool { self == 0 }
     var filterValue: FilterValue? { .float(self) }
-    var structureHash: StructureHash { .double(self) }
+    func structureHash(_ release: ConsulRelease) -> StructureHash { .double(self) }
 
     static func read(_ name: String, or alias: String?, type: String?, from object: inout JSONObjectReader) -> Double? {
         object.double(name)
@@ -105,7 +105,7 @@ extension GoValue where Self: FixedWidthInteger & UnsignedInteger {
     static var filterKind: FilterKind? { .uint }
     var isOmitted: Bool { self == 0 }
     var filterValue: FilterValue? { .uint(UInt64(self)) }
-    var structureHash: StructureHash { .uint(UInt64(self)) }
+    func structureHash(_ release: ConsulRelease) -> StructureHash { .uint(UInt64(self)) }
 
     static func read(_ name: String, or alias: String?, type: String?, from object: inout JSONObjectReader) -> Self? {
         object.integer(name, as: Self.self, type: type ?? (Self.self == UInt.self ? "uint" : "uint64"))
@@ -122,7 +122,7 @@ extension Duration: GoValue {
     static var filterKind: FilterKind? { .int }
     var isOmitted: Bool { self == .zero }
     var filterValue: FilterValue? { .int(nanoseconds) }
-    var structureHash: StructureHash { .int(nanoseconds) }
+    func structureHash(_ release: ConsulRelease) -> StructureHash { .int(nanoseconds) }
 
     static func read(_ name: String, or alias: String?, type: String?, from object: inout JSONObjectReader) -> Duration?
     { object.duration(name, or: alias) }
@@ -135,7 +135,7 @@ extension Instant: GoValue {
     static var filterKind: FilterKind? { nil }
     var isOmitted: Bool { false }
     var filterValue: FilterValue? { nil }
-    var structureHash: StructureHash { .int(nanoseconds) }
+    func structureHash(_ release: ConsulRelease) -> StructureHash { .int(nanoseconds) }
 
     func write(to json: inout JSONWriter) {
         json.string(self == .zeroValue ? Timestamp.zero : Timestamp.rfc3339(nanoseconds: nanoseconds))
@@ -151,7 +151,7 @@ extension Optional: GoValue where Wrapped: GoValue {
     static var goType: GoType { .pointer(Wrapped.goType) }
     static var filterKind: FilterKind? { Wrapped.filterKind }
     var isOmitted: Bool { self?.isOmitted ?? true }
-    var structureHash: StructureHash { self?.structureHash ?? Wrapped.nilHash }
+    func structureHash(_ release: ConsulRelease) -> StructureHash { self?.structureHash(release) ?? Wrapped.nilHash }
     var filterValue: FilterValue? { self?.filterValue }
 
     @discardableResult mutating func cut(to release: ConsulRelease) -> Bool { self?.cut(to: release) ?? false }
@@ -167,14 +167,17 @@ extension Array: GoValue where Element: GoElement {
     static var filterKind: FilterKind? { Element.filterKind.map { .list($0) } }
     var isOmitted: Bool { isEmpty }
     var filterValue: FilterValue? { .list(compactMap(\.filterValue)) }
-    var structureHash: StructureHash { .list(map(\.structureHash)) }
+    func structureHash(_ release: ConsulRelease) -> StructureHash { .list(map { $0.structureHash(release) }) }
 
     @discardableResult mutating func cut(to release: ConsulRelease) -> Bool {
         indices.count { self[$0].cut(to: release) } > 0
     }
 
     static func read(_ name: String, or alias: String?, type: String?, from object: inout JSONObjectReader) -> Self? {
-        object.elements(name, type ?? typeName) { Element.decode($1, of: name, at: $2, in: &$0) }
+        let list = object.elements(name, type ?? typeName) { Element.decode($1, of: name, at: $2, in: &$0) }
+        guard let alias else { return list }
+        let other = read(alias, or: nil, type: type, from: &object)
+        return list?.isEmpty == false ? list : other ?? list
     }
 }
 

@@ -79,7 +79,7 @@ extension Cluster {
 
     private func send(_ write: LocalWrite, from agent: Agent) {
         // The settings from configuration entries can make a gateway invalid.
-        if let refusals = write.service?.refusals(), !refusals.isEmpty {
+        if let refusals = write.service?.refusals(agent.identity.release), !refusals.isEmpty {
             schedule(.wrote(write, .failed(GoMultiError.text(refusals))), to: agent)
             return
         }

@@ -129,8 +129,8 @@ struct RaftReactions {
 struct ServiceMesh {
     /// The duties of a new leader: those that begin before it brings the members into the catalog, and the others.
     let duties: (Leadership) -> (first: [any LeaderDuty], last: [any LeaderDuty])
-    /// The number of leaf certificates that an agent holds.
-    let leafCount: (Agent) -> Int
+    /// The leaf certificates that an agent holds or has asked for.
+    let leaves: (Agent) -> [LeafStatus]
     /// The peerings with the state of their streams. Only a leader knows them.
     let peerings: (Agent) -> [PeeringView]
 }

@@ -151,15 +151,14 @@ extension Cluster {
             let servers = alive.count(where: \.identity.isServer), clients = alive.count - servers
             let (catalog, entries) = (server.store.catalog, server.store.configEntries)
             let (keys, peerings) = (server.store.kv.pairs.count, server.store.peerings.all.count)
-            let kinds = ConfigKind.all(server.store.release)
+            let release = server.store.release
+            let kinds = ConfigKind.all(release).map(\.rawValue) + ConfigKind.ofEnterprise(release)
             return {
                 var watch = WatchSet(isRecording: false)
-                let counts = Dictionary(grouping: entries.all, by: \.kind).mapValues(\.count)
+                let counts = Dictionary(grouping: entries.all, by: \.kind.rawValue).mapValues(\.count)
                 return Usage(
                     services: catalog.usage(watch: &watch).value, keys: keys, peerings: peerings,
-                    configEntries: kinds.map { (kind: $0.rawValue, count: counts[$0] ?? 0) } + [
-                        (kind: "control-plane-request-limit", count: 0)
-                    ], servers: servers, clients: clients)
+                    configEntries: kinds.map { (kind: $0, count: counts[$0] ?? 0) }, servers: servers, clients: clients)
             }
         }
     }

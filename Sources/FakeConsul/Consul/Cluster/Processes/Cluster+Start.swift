@@ -135,6 +135,7 @@ extension Cluster {
         raft.preVote = plan.configuration.preVote
         let server = Server(
             raft: raft, isDurable: isDurable, release: plan.identity.release, random: random.fork("ids"))
+        if let range = IPNetwork(plan.configuration.connect.virtualRangeV4) { server.store.virtualRange = range }
         server.incoming = plan.durable?.state
         return server
     }

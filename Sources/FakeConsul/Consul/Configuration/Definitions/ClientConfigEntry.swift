@@ -8,9 +8,9 @@ package struct ClientConfigEntry {
     package let json: JSONValue
 
     /// The kinds that the client supports. `bound-api-gateway` is missing, because only Consul itself writes it, and
-    /// there is an additional kind of Consul Enterprise.
+    /// there are additional kinds of Consul Enterprise.
     package static func kinds(_ release: ConsulRelease) -> [String] {
-        ConfigKind.all(release).filter { $0 != .boundAPIGateway }.map(\.rawValue) + ["control-plane-request-limit"]
+        ConfigKind.all(release).filter { $0 != .boundAPIGateway }.map(\.rawValue) + ConfigKind.ofEnterprise(release)
     }
 
     /// Reads the entry in a file, which may be HCL or JSON.
@@ -36,17 +36,17 @@ package struct ClientConfigEntry {
     private init(_ document: JSONValue, _ options: LooseObjectReader.Options, _ unused: inout [String])
         throws(FormatError)
     {
-        let kind = try ConfigEntry.kind(of: document, options)
-        try refuse(
-            if: !Self.kinds(options.release).contains(kind.rawValue), "invalid config entry kind: \(kind.rawValue)")
-        let schema = kind.schema.ofClient
+        let kind = try ConfigEntry.kindName(of: document, options)
+        let hasSchema = ConfigKind(rawValue: kind) != nil || kind == "rate-limit"
+        try refuse(if: !hasSchema || !Self.kinds(options.release).contains(kind), "invalid config entry kind: \(kind)")
+        let schema = ConfigSchema[kind].ofClient
         let read = try LooseObjectReader.read(document, options: options, LooseObjectReader.fields(of: schema))
         unused = read.unused
-        self.kind = kind.rawValue
-        name = kind == .mesh ? "mesh" : kind == .proxyDefaults ? "global" : read.value.text("Name")
+        self.kind = kind
+        name = kind == "mesh" ? kind : kind == "proxy-defaults" ? "global" : read.value.text("Name")
         var writer = JSONWriter(options.release)
         writer.object { json in
-            if schema.position(of: "Kind") == nil { json.member("Kind", kind.rawValue) }
+            if schema.position(of: "Kind") == nil { json.member("Kind", kind) }
             read.value.writeMembers(to: &json)
         }
         json = JSONValue.reading(writer.bytes) ?? .null

@@ -15,8 +15,9 @@ extension Stanza {
 
     static let proxy = Stanza {
         [
-            .fields(of: ConnectProxyConfig.self, except: "envoy_extensions", "upstreams", "expose", "access_logs"),
-            .records("upstreams", .upstream), .record("expose", .expose),
+            .fields(
+                of: ConnectProxyConfig.self, except: "envoy_extensions", "upstreams", "expose", "access_logs",
+                "local_service_ports"), .records("upstreams", .upstream), .record("expose", .expose),
         ]
     }
 
@@ -126,6 +127,7 @@ extension JSONValue {
 /// Validates services and checks before they are registered (agent/config/builder.go).
 struct DefinitionReader {
     let report: ConfigurationReport
+    let release: ConsulRelease
     /// The errors that count only if the rest of the configuration is valid.
     private(set) var refusals: [String] = []
 
@@ -138,7 +140,7 @@ struct DefinitionReader {
             checkRefusal =
                 "service \(GoQuote.quote(name)): check \(GoQuote.quote(check.string("name") ?? "")): \(refusal)"
         }
-        let serviceRefusals = (try? ServiceDefinition(configured: tree.json))?.nodeService.refusals() ?? []
+        let serviceRefusals = (try? ServiceDefinition(configured: tree.json))?.nodeService.refusals(release) ?? []
         if let checkRefusal {
             refusals.append(checkRefusal)
         } else if !serviceRefusals.isEmpty {

@@ -101,6 +101,25 @@ extension AgentConfiguration {
         var dogstatsdTags: [String] = []
         var statsdAddress = ""
         var statsiteAddress = ""
+        var certificate = Certificates()
+
+        /// `telemetry.certificate`: the gauges for the ends of the CA's and the agent's certificates.
+        struct Certificates: Sendable, Equatable, ConfigurationPart {
+            var isEnabled = true
+            var cacheDuration = Duration.seconds(300)
+            var criticalDays = 7, warningDays = 30, infoDays = 90
+            var excludesRenewable = false
+
+            private static let noWarnings = Unread.missing("The log has no warnings of certificates that end soon")
+
+            static let keys: [ConfigurationKey<Self>] = [
+                .bool("enabled", \.isEnabled), .duration("cache_duration", \.cacheDuration, .asInConsul),
+                .int("critical_threshold_days", \.criticalDays, noWarnings),
+                .int("warning_threshold_days", \.warningDays, noWarnings),
+                .int("info_threshold_days", \.infoDays, .asInConsul),
+                .bool("exclude_auto_renewable", \.excludesRenewable, .asInConsul),
+            ]
+        }
 
         /// The metrics that Consul 1.16 hides by default, by their name after the prefix.
         static let hiddenByDefault = "rpc.server.call"
@@ -116,6 +135,7 @@ extension AgentConfiguration {
                     .tenancyMetricsSetting),
                 .duration("prometheus_retention_time", \.prometheusRetentionTime, as: "prometheus_retention_time"),
                 .custom("prefix_filter", .strings, \.allowedPrefixes),
+                .table("certificate", \.certificate).since(.certificateMetrics),
             ] + circonusKeys
 
         private static var circonusKeys: [ConfigurationKey<Self>] {

@@ -102,7 +102,7 @@ extension AgentConfiguration {
 extension InstanceSettings {
     /// The settings of a service that no configuration mentions.
     init(_ service: String) {
-        var definitions = DefinitionReader(report: ConfigurationReport())
+        var definitions = DefinitionReader(report: ConfigurationReport(), release: .standard)
         self.service = service
         definition = definitions.service(completed(ConfigurationTree()))
     }

@@ -11,13 +11,31 @@ extension AgentConfiguration {
         var meshGatewayWANFederation = false
         /// The decision about connections without an intention: `allow` or `deny`. If it is empty, ACLs decide.
         var defaultIntentionPolicy = ""
+        /// The ranges of virtual IPs in CIDR notation; empty for the defaults.
+        var virtualRangeV4 = "", virtualRangeV6 = ""
+        /// The minimum time between two updates of the datacenter's federation state; zero or less for 5 seconds.
+        var federationInterval = Duration.zero
 
         static let keys: [ConfigurationKey<Self>] = [
             .bool("enabled", \.isEnabled), .string("ca_provider", \.caProvider),
             .bool("enable_mesh_gateway_wan_federation", \.meshGatewayWANFederation, .noGateways),
             .custom("ca_config", .object, \.caConfig) { $1.caConfig = renamed($0.tree.object("ca_config") ?? []) },
             .unread("test_ca_leaf_root_change_spread", .string, .asInConsul),
+            .string("virtual_ip_cidr_v4", \.virtualRangeV4).since(.virtualRanges),
+            .string("virtual_ip_cidr_v6", \.virtualRangeV6, .missing("Virtual addresses are always IPv4")).since(
+                .virtualRanges),
         ]
+
+        func checkVirtualRanges() throws(FormatError) {
+            for (version, bits, text) in [(4, 32, virtualRangeV4), (6, 128, virtualRangeV6)] where !text.isEmpty {
+                let refusal = "invalid virtual_ip_cidr_v\(version): "
+                guard let range = IPNetwork(text) else { throw FormatError(refusal + "invalid CIDR address: \(text)") }
+                let subject = refusal + "cidr \(GoQuote.quote(text)) must "
+                // Consul names the number of bits in place of the version.
+                try refuse(if: range.isV4 != (version == 4), subject + "be IPv\(bits)")
+                try refuse(if: bits - range.prefixLength < 2, subject + "allow at least four addresses")
+            }
+        }
 
         func checkFederation() throws(FormatError) {
             try refuse(
@@ -71,6 +89,7 @@ extension AgentConfiguration {
 
     static let meshKeys: [ConfigurationKey<Self>] = [
         .string("default_intention_policy", \.connect.defaultIntentionPolicy).since(.intentionPolicy),
+        .duration("federation_state_anti_entropy_sync_interval", \.connect.federationInterval).since(.federationPause),
         .custom("primary_gateways", .strings, \.server.primaryGateways, .noGateways),
         .duration("primary_gateways_interval", \.server.primaryGatewaysInterval, .noGateways),
     ]

@@ -13,6 +13,11 @@ extension AgentConfiguration {
         var maxHeaderBytes = 0
         /// The time that an answer may take; zero for the release's default.
         var writeTimeout = Duration.zero
+        /// The time that a request may take to arrive; zero for the release's default.
+        var readTimeout = Duration.zero
+        var readHeaderTimeout = Duration.seconds(10)
+        /// The time after which a connection without a request is closed.
+        var idleTimeout = Duration.seconds(120)
         var disableUnprintableFilter = false
         /// True to accept KV keys that Consul refuses since 1.22.
         var disableKVKeyValidation = false
@@ -20,10 +25,10 @@ extension AgentConfiguration {
         static let keys: [ConfigurationKey<Self>] = [
             .strings("block_endpoints", \.blockEndpoints), .map("response_headers", \.responseHeaders),
             .bool("use_cache", \.useCache), .int("max_header_bytes", \.maxHeaderBytes),
+            .duration("read_timeout", \.readTimeout, atLeast: .seconds(1)).since(.readTimeouts),
+            .duration("read_header_timeout", \.readHeaderTimeout, atLeast: .seconds(1)).since(.readTimeouts),
             .duration("write_timeout", \.writeTimeout, atLeast: .seconds(1)).since(.writeTimeout),
-            .unread("read_timeout", .string, .patient).since(.writeTimeout),
-            .unread("read_header_timeout", .string, .patient).since(.writeTimeout),
-            .unread("idle_timeout", .string, .patient).since(.writeTimeout),
+            .duration("idle_timeout", \.idleTimeout, atLeast: .seconds(10)).since(.readTimeouts),
             .custom("allow_write_http_from", .strings, \.allowWriteFrom) { stanza, http in
                 for text in stanza.tree.strings("allow_write_http_from") ?? [] {
                     if let network = IPNetwork(text.trimmingWhitespace()) {

@@ -59,9 +59,23 @@ enum ACLAuthMethodEndpoint: Endpoint {
             throw .internal("Invalid Auth Method: Type should be one of: [\(types)]")
         }
         try validate(maxTokenTTL: method.maxTokenTTL)
+        let release = view.agent.identity.release
+        if release.has(.tokenNames) { try completeNameFormat(of: &method, release) }
         try validate(locality: method.tokenLocality, isPrimary: view.agent.requests.acl.isPrimary)
-        _ = try attempt(AuthMethodKind(method, view.agent.identity.release)) { .internal("Invalid Auth Method: " + $0) }
+        _ = try attempt(AuthMethodKind(method, release)) { .internal("Invalid Auth Method: " + $0) }
         return method
+    }
+
+    private static func completeNameFormat(of method: inout ACLAuthMethod, _ release: ConsulRelease) throws(ConsulError)
+    {
+        var claims = StringMap()
+        if release.has(.claimsInNames) {
+            let rest = method.tokenNameFormat.drop { $0 == " " }
+            method.tokenNameFormat = String(rest.dropLast(rest.reversed().prefix { $0 == " " }.count))
+            claims = (try? AuthMethodKind(method, release))?.blankIdentity.variables ?? claims
+        }
+        if method.tokenNameFormat.isEmpty { method.tokenNameFormat = "${auth_method_type}-${auth_method_name}" }
+        _ = try attempt(method.tokenName(with: claims)) { .internal("Failed to validate token-format-name: " + $0) }
     }
 
     private static func validate(maxTokenTTL ttl: Duration) throws(ConsulError) {

@@ -25,10 +25,16 @@ enum ACLLoginEndpoint: Endpoint {
             }
             let agent = view.agent.identity
             let kind = try AuthMethodKind.loaded(method, agent.release)
-            let identity = try attempt(kind.identity(of: asked.bearerToken, at: view.now))
+            let identity = try attempt(kind.identity(of: asked.bearerToken, at: view.now)) {
+                .internal(agent.release.has(.joseErrors) ? $0.replacing("square/go-jose", with: "go-jose/go-jose") : $0)
+            }
             let binder = ACLBinder(acl: view.store.acl, datacenter: agent.datacenter, release: agent.release)
             var token = try binder.token(for: identity, by: method)
             token.description = description(asked.meta)
+            if agent.release.has(.tokenNames), !method.tokenNameFormat.isEmpty {
+                let claims = agent.release.has(.claimsInNames) ? identity.variables : StringMap()
+                token.name = try attempt(method.tokenName(with: claims)) + "-\(view.random.next())"
+            }
             let created = try view.tokenWriter.created(token, byLogin: true, random: &view.random)
             return store(created, in: view.store)
         }
@@ -107,6 +113,17 @@ struct ACLBinder {
         case .role: if let role = acl.role(named: name) { token.roles.append(ACLLink(id: role.id)) }
         case .policy: if let policy = acl.policy(named: name) { token.policies.append(ACLLink(id: policy.id)) }
         }
+    }
+}
+
+extension ACLAuthMethod {
+    /// Returns the name for a token, without the random number at its end (`FormatTokenName`).
+    func tokenName(with claims: StringMap) throws(FormatError) -> String {
+        var variables = claims
+        (variables["auth_method_type"], variables["auth_method_name"]) = (type, name)
+        return try attempt(
+            BindNameTemplate.filled(tokenNameFormat, with: variables, keepsCase: true),
+            failure: "failed to generate ACL token name")
     }
 }
 

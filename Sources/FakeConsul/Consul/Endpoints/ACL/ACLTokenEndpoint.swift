@@ -160,8 +160,7 @@ enum ACLTokenEndpoint: Endpoint {
             }
             guard token.authMethod.isEmpty else { throw .internal("Cannot clone a token created from an auth method") }
             var copy = token
-            copy.accessorID = ""
-            copy.secretID = ""
+            (copy.name, copy.accessorID, copy.secretID) = ("", "", "")
             if !asked.description.isEmpty { copy.description = asked.description }
             return store(try view.tokenWriter.created(copy, random: &view.random), in: view.store)
         }

@@ -146,7 +146,9 @@ struct ACLStoredHash: GoValue, BinaryRecord, Sendable {
     static var filterKind: FilterKind? { nil }
     var isOmitted: Bool { bytes == nil }
     var filterValue: FilterValue? { nil }
-    var structureHash: StructureHash { .list((bytes ?? []).map { .narrow(UInt64($0), bytes: 1) }) }
+    func structureHash(_ release: ConsulRelease) -> StructureHash {
+        .list((bytes ?? []).map { .narrow(UInt64($0), bytes: 1) })
+    }
 
     func write(to json: inout JSONWriter) { json.base64(bytes) }
 

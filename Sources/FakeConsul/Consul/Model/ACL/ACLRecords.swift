@@ -2,6 +2,8 @@
 
 /// An ACL token. Clients that send its secret have the permissions of its policies, roles and identities.
 struct ACLToken: Sendable, Equatable, ACLHashed {
+    /// A name for people. It need not be unique.
+    var name = ""
     /// The token's public ID.
     var accessorID = ""
     var secretID = ""
@@ -51,6 +53,7 @@ extension ACLToken: GoStruct {
     static let shape = JSONStruct.aliased("structs.ACLToken", adding: ["ExpirationTTL interface {}", "Hash string"])
 
     mutating func members(_ field: inout some FieldVisitor) {
+        if field.has(.tokenNames) { field("Name", &name, .omitEmpty) }
         field("AccessorID", &accessorID)
         field("SecretID", &secretID)
         field("Description", &description)
@@ -209,6 +212,8 @@ struct ACLAuthMethod: Sendable, Equatable {
     var maxTokenTTL = Duration.zero
     /// `local` or `global`; empty for `local`.
     var tokenLocality = ""
+    /// The template for the names of its tokens; empty if they get none.
+    var tokenNameFormat = ""
     /// The settings for the type; nil is written as null.
     var config: JSONValue?
     var indexes = RaftIndexes()
@@ -230,6 +235,7 @@ extension ACLAuthMethod: GoStruct {
         field("DisplayName", &displayName, .omitEmpty)
         field("Description", &description, .omitEmpty)
         field("TokenLocality", &tokenLocality, .omitEmpty)
+        if field.has(.tokenNames) { field("TokenNameFormat", &tokenNameFormat, .omitEmpty) }
     }
 
     /// Keeps the order of the settings.

@@ -21,12 +21,12 @@ extension NodeService {
 
     /// The service as servers get it from its agent. The agent has some upstream settings from the entries as structs,
     /// which arrive with all their fields.
-    var transmitted: NodeService {
+    func transmitted(_ release: ConsulRelease) -> NodeService {
         var service = self
         for index in proxy.upstreams.indices {
             var settings = SortedMap(proxy.upstreams[index].config)
             for (name, schema) in [("limits", "UpstreamLimits"), ("passive_health_check", "PassiveHealthCheck")] {
-                if let known = settings[name] { settings[name] = ConfigSchema[schema].completed(known) }
+                if let known = settings[name] { settings[name] = ConfigSchema[schema].completed(known, release) }
             }
             if !settings.isEmpty { service.proxy.upstreams[index].config = settings.document }
         }
@@ -36,7 +36,8 @@ extension NodeService {
 
 extension ConfigSchema {
     /// Returns the document with all fields of the schema, unless it has others.
-    fileprivate func completed(_ document: JSONValue) -> JSONValue {
+    fileprivate func completed(_ document: JSONValue, _ release: ConsulRelease) -> JSONValue {
+        let fields = fields.filter { release.has(since: $0.since) }
         let given = SortedMap(document)
         guard given.pairs.allSatisfy({ pair in fields.contains { $0.name == pair.key } }) else { return document }
         return .canonicalObject(fields.map { ($0.name, given[$0.name] ?? ($0.type.isPointer ? .null : .number("0"))) })

@@ -203,7 +203,7 @@ extension ConfigRecord {
     }
 
     var document: JSONValue {
-        var json = JSONWriter()
+        var json = JSONWriter(.newest)
         write(to: &json)
         return JSONValue.reading(json.bytes) ?? .null
     }

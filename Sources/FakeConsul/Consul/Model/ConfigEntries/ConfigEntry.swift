@@ -51,7 +51,7 @@ struct ConfigEntry: JSONWritable, Sendable {
         throws(FormatError) -> ConfigEntry
     {
         let options = LooseObjectReader.Options(readsIntegers: readsIntegers, release: release)
-        let kind = try kind(of: document, options)
+        let kind = try ConfigKind.named(try kindName(of: document, options), release)
         let read = try LooseObjectReader.read(document, options: options) { reader in
             // Consul decodes these fields, but then sets them itself.
             _ = reader.uint64("Hash")
@@ -70,7 +70,7 @@ struct ConfigEntry: JSONWritable, Sendable {
         return entry
     }
 
-    static func kind(of document: JSONValue, _ options: LooseObjectReader.Options) throws(FormatError) -> ConfigKind {
+    static func kindName(of document: JSONValue, _ options: LooseObjectReader.Options) throws(FormatError) -> String {
         switch document {
         case .object, .null: break
         default:
@@ -80,7 +80,7 @@ struct ConfigEntry: JSONWritable, Sendable {
         let named = document.members.last { $0.name == "Kind" } ?? document.members.last { $0.name == "kind" }
         guard let named else { throw FormatError("Payload does not contain a kind/Kind key at the top level") }
         guard case .string(let name) = named.value else { throw FormatError("Kind value in payload is not a string") }
-        return try ConfigKind.named(name, options.release)
+        return name
     }
 
     /// `validateUnusedKeys`.
@@ -153,6 +153,11 @@ enum ConfigKind: String, BinaryCodable, CaseIterable, Sendable {
 
     static func all(_ release: ConsulRelease) -> [ConfigKind] {
         allCases.filter { $0 != .fileSystemCertificate || release.has(.fileCertificates) }
+    }
+
+    /// The kinds that clients and metrics know, but only servers of Consul Enterprise accept.
+    static func ofEnterprise(_ release: ConsulRelease) -> [String] {
+        ["control-plane-request-limit"] + (release.has(.rateLimitKind) ? ["rate-limit"] : [])
     }
 
     /// Returns the kind with this name. Throws Consul's error if the release has none.

@@ -71,7 +71,7 @@ extension ConfigValue {
         case .map(let map):
             .map(map.pairs.map { (key: type.keyHash($0.key), value: $0.value.structureHash(type.element, release)) })
         case .record(let record): record.structureHash(release)
-        case .opaque(let value): value.structureHash
+        case .opaque(let value): value.structureHash(release)
         }
     }
 }
@@ -105,14 +105,14 @@ extension ConfigType {
 
 extension JSONValue {
     /// The hash of an `interface{}` with this JSON, as hashstructure computes it.
-    var structureHash: StructureHash {
+    func structureHash(_ release: ConsulRelease) -> StructureHash {
         switch self {
         case .null: .none
         case .bool(let flag): .bool(flag)
         case .number(let text): .double(Double(text) ?? .infinity)
         case .string(let text): .string(text)
-        case .array(let elements): .list(elements.map(\.structureHash))
-        case .object(let members): .map(members.map { (key: .string($0.name), value: $0.value.structureHash) })
+        case .array(let elements): .list(elements.map { $0.structureHash(release) })
+        case .object(let members): .map(members.map { (key: .string($0.name), value: $0.value.structureHash(release)) })
         }
     }
 }

@@ -67,7 +67,7 @@ private struct ConfigSchemaReader {
             ? .omitEmpty : marks.contains("!") ? .firstAsText : marks.contains("-") ? .hidden : .always
         var aliases = marks.contains("_") ? [name.snakeCase] : []
         if let slash = marks.firstIndex(of: "/") { aliases = [String(marks[slash...].dropFirst())] }
-        let since = words.dropFirst(2).first.flatMap { mark in Change.allCases.first { "@\($0)" == mark } }
+        let since = words.dropFirst(2).first.flatMap(Change.init(marked:))
         return ConfigField(name: name, type: type(words[1]), rule: rule, aliases: aliases, since: since)
     }
 

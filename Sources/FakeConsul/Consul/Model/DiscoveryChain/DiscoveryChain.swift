@@ -35,6 +35,8 @@ struct DiscoveryChain: JSONWritable, Equatable, Sendable {
             json.member("Nodes", unlessEmpty: SortedMap(nodes))
             json.member("Targets", unlessEmpty: SortedMap(targets))
             json.member("AutoVirtualIPs", virtualIP.map { [$0] })
+            // Only Consul Enterprise gives addresses to ports.
+            if json.has(.portAddresses) { json.member("AutoPortVirtualIPs", JSONValue.null) }
             json.member("ManualVirtualIPs", virtualIP.map { _ in [String]() })
         }
     }

@@ -100,12 +100,12 @@ final class Authorizer: Sendable {
 
     /// Vets one operation of a transaction (`consul agent/consul/txn_endpoint.go preCheck`). Plain reads always pass,
     /// because results that the token may not read are removed from the response.
-    func vet(_ operation: TransactionOperation) throws(ConsulError) {
+    func vet(_ operation: TransactionOperation, exemptsConsul: Bool = true) throws(ConsulError) {
         switch operation {
         case .kv(let verb, let pair): try vet(verb, pair.key)
         case .node("get", _), .service("get", _, _), .check("get", _): break
         case .node(_, let node): try require(.write, .node(node.name))
-        case .service(_, let service, _): try vet(service)
+        case .service(_, let service, _): try vet(service, exemptsConsul: exemptsConsul)
         case .check(_, let check):
             try require(.write, check.serviceID.isEmpty ? .node(check.node) : .service(check.serviceName))
         }
@@ -123,9 +123,9 @@ final class Authorizer: Sendable {
 
     /// Vets a service registration (`servicePreApply`). A proxy also needs write access to the service that it
     /// represents, because clients find the proxy in its place.
-    func vet(_ service: NodeService) throws(ConsulError) {
+    func vet(_ service: NodeService, exemptsConsul: Bool = true) throws(ConsulError) {
         // Servers register themselves under this name.
-        if !service.name.hasSameBytes(as: "consul") { try require(.write, .service(service.name)) }
+        if !(exemptsConsul && service.name.hasSameBytes(as: "consul")) { try require(.write, .service(service.name)) }
         guard service.kind == .connectProxy else { return }
         try require(.write, .service(service.proxy.destinationServiceName))
     }

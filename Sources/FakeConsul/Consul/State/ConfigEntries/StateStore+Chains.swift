@@ -21,7 +21,7 @@ extension StateStore {
     ) {
         var request = request
         request.trustDomain = trustDomain
-        request.virtualIP = catalog.virtualIPs.address(of: request.service)
+        request.virtualIP = virtualIP(of: request.service)
         let entries = chainEntries(of: request.service, watch: &watch)
         do { return (try ChainCompiler.compile(request, entries), entries, configEntries.index) } catch {
             throw ChainError("failed to compile discovery chain: " + error.message)

@@ -1,31 +1,34 @@
 // SPDX-License-Identifier: MIT
 
-/// The virtual IPs of services in the mesh, which transparent proxies use. They are in 240.0.0.0/4
+/// The virtual IPs of services in the mesh, which transparent proxies use. They are kept as offsets in a range
 /// (`consul agent/consul/state`, tables `service-virtual-ips` and `free-virtual-ips`).
 struct VirtualIPs: BinaryRecord {
+    static let standardRange = IPNetwork(IPAddress(v4: 240 << 24), prefixLength: 4)
+
     private var assigned = CatalogTable<UInt32>()
     private var latest: UInt32 = 0
     /// The address that was freed last. Consul's table of free addresses has a single key for all, so only this one is
     /// ever reused.
     private var freed: UInt32?
 
-    func address(of service: String) -> String? { assigned[CatalogKey.of(service)].map { Self.text($0.value) } }
+    func address(of service: String, in range: IPNetwork) -> String? {
+        assigned[CatalogKey.of(service)].map { Self.text($0.value, in: range) }
+    }
 
-    /// Returns the service's address, and assigns one if needed. Returns nil if all addresses are taken.
-    mutating func assign(to service: String) -> String? {
-        let key = CatalogKey.of(service)
-        if let offset = assigned[key]?.value { return Self.text(offset) }
+    /// Assigns an address to a service that has none. Returns nil if all addresses are taken.
+    mutating func assign(to service: String, in range: IPNetwork) -> String? {
         let offset: UInt32
         if let free = freed {
             offset = free
             freed = nil
         } else {
-            guard latest < Self.limit - 1 else { return nil }
+            // Consul leaves the last two addresses free.
+            guard Int(latest) + 1 < 1 << (32 - range.prefixLength) - 2 else { return nil }
             latest += 1
             offset = latest
         }
-        assigned[key] = Stored(offset)
-        return Self.text(offset)
+        assigned[CatalogKey.of(service)] = Stored(offset)
+        return Self.text(offset, in: range)
     }
 
     /// The names of the services with an address, in lower case.
@@ -35,16 +38,16 @@ struct VirtualIPs: BinaryRecord {
         if let offset = assigned.remove(CatalogKey.of(service))?.value { freed = offset }
     }
 
-    /// The limit for offsets from 240.0.0.0, or 15.255.255.254 in dotted notation.
+    /// The limit for offsets in snapshots: that of the default range.
     private static let limit: UInt32 = 0x0fff_fffe
 
-    private static func text(_ offset: UInt32) -> String {
-        "\(240 + (offset >> 24)).\(offset >> 16 & 255).\(offset >> 8 & 255).\(offset & 255)"
+    private static func text(_ offset: UInt32, in range: IPNetwork) -> String {
+        IPAddress(v4: (range.first.v4 ?? 0) &+ offset).description
     }
 
     mutating func fields(_ io: inout some BinaryFields) { io(&latest, &freed, &assigned) }
 
-    // Snapshots contain offsets from 240.0.0.0 in the form of IPv6 addresses.
+    // Snapshots contain the offsets in the form of IPv6 addresses.
 
     /// - Parameter manual: the additional addresses that operators assigned.
     func write(to records: inout StateRecordWriter, manual: ManualVIPs) {
@@ -101,10 +104,12 @@ struct VirtualIPs: BinaryRecord {
 
 /// Assigns and frees the virtual IPs that transparent proxies use (`consul agent/consul/state catalog.go`).
 extension StateStore {
+    func virtualIP(of service: String) -> String? { catalog.virtualIPs.address(of: service, in: virtualRange) }
+
     /// Returns the service's virtual IP, and assigns one if needed.
     @discardableResult func assignVirtualIP(to name: String, index: UInt64) throws(StateRefusal) -> String {
-        if let address = catalog.virtualIPs.address(of: name) { return address }
-        guard let address = catalog.virtualIPs.assign(to: name) else {
+        if let address = virtualIP(of: name) { return address }
+        guard let address = catalog.virtualIPs.assign(to: name, in: virtualRange) else {
             throw StateRefusal("cannot allocate any more unique service virtual IPs")
         }
         moveVirtualIPs(to: index)
@@ -124,7 +129,7 @@ extension StateStore {
         let isBehindGateway = catalog.mesh.gatewayServices.gateways(of: name).contains { mapping in
             mapping.gatewayKind == .terminatingGateway && gateway.map { !mapping.gateway.isSameName(as: $0) } ?? true
         }
-        guard !isBehindGateway, catalog.virtualIPs.address(of: name) != nil else { return }
+        guard !isBehindGateway, virtualIP(of: name) != nil else { return }
         catalog.virtualIPs.free(name)
         catalog.mesh.manualVIPs.set([], of: name)
         moveVirtualIPs(to: index)
@@ -138,9 +143,7 @@ extension StateStore {
     /// Sets the additional virtual IPs of a service, and removes them from other services (`AssignManualServiceVIPs`).
     /// Does nothing if the service has no virtual IP of its own.
     func apply(_ command: ManualVIPsCommand, index: UInt64) -> CommandResult {
-        guard catalog.virtualIPs.address(of: command.service) != nil else {
-            return .manualVIPs(isFound: false, unassignedFrom: [])
-        }
+        guard virtualIP(of: command.service) != nil else { return .manualVIPs(isFound: false, unassignedFrom: []) }
         var losers: [String] = []
         for address in command.addresses {
             guard let owner = catalog.mesh.manualVIPs.owner(of: address), !owner.isSameName(as: command.service) else {

@@ -64,6 +64,16 @@ struct ACLLoginEndpointTests {
         expect(answer.text.contains(#""Local": true"#))
     }
 
+    @Test(arguments: [
+        ("2.0", "", "jwt-jwt-"), ("2.0", " CI ${auth_method_name}", " CI jwt-"), ("2.1", " ${value.user} ", "Ann-"),
+    ]) func login_namesTheToken_asTheMethodSays(release: String, format: String, start: String) throws {
+        let test = try Self(release: release)
+        expectEqual(test.makeMethod(#","TokenNameFormat":"\#(format)""#).status, 200)
+        expectEqual(test.bind("service", "web").status, 200)
+        let name = try require(JSONValue.reading(Array(test.login(test.claims()).text.utf8))).text("Name")
+        expect(name.hasPrefix(start) && UInt64(name.dropFirst(start.count)) != nil, "\(name)")
+    }
+
     @Test func login_grantsPoliciesAndTemplates_inNewerReleases() throws {
         let test = try Self(release: "1.22")
         expectEqual(test.makeMethod().status, 200)

@@ -205,10 +205,7 @@ struct RequestSettings: Sendable {
         logsEachRequest = configuration.log.level ?? .info <= .debug
         let limits = configuration.limits
         bodyLimit = max(limits.kvMaxValueSize, limits.txnMaxRequestLength, Self.minBodyLimit)
-        let release = configuration.simulation.release
-        let timeout = Duration.seconds(release.has(.shortWriteTimeout) ? 30 : 15 * 60)
-        let own = configuration.http.writeTimeout
-        writeTimeout = release.has(.writeTimeout) ? (own > .zero ? own : timeout) : nil
+        writeTimeout = configuration.writeTimeout
         blockedPrefixes = configuration.http.blockEndpoints.map { Array($0.utf8) }
         writers = configuration.http.allowWriteFrom
     }

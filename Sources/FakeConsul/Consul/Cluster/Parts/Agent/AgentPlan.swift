@@ -49,6 +49,19 @@ extension AgentConfiguration {
         return isDevMode || server.bootstrap ? 1 : 0
     }
 
+    /// The time that an answer may take; nil for no limit.
+    var writeTimeout: Duration? { simulation.release.has(.writeTimeout) ? orDefault(http.writeTimeout) : nil }
+
+    /// The time that the agent waits for its clients; nil for no limit.
+    var readTimeouts: ReadTimeouts? {
+        guard simulation.release.has(.readTimeouts) else { return nil }
+        return ReadTimeouts(head: http.readHeaderTimeout, request: orDefault(http.readTimeout), idle: http.idleTimeout)
+    }
+
+    private func orDefault(_ timeout: Duration) -> Duration {
+        timeout > .zero ? timeout : .seconds(simulation.release.has(.shortWriteTimeout) ? 30 : 15 * 60)
+    }
+
     var raftTimings: RaftTimings {
         let multiplier = performance.raftMultiplier
         return RaftTimings(

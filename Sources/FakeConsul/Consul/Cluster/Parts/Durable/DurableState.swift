@@ -98,7 +98,7 @@ indirect enum DurableRecord: Sendable {
     case truncate(from: LogIndex)
 
     /// The format version of records and snapshots. Raise it if older readers would not understand a change.
-    static let formatVersion = 3
+    static let formatVersion = 4
 }
 
 extension DurableRecord: BinaryCodable {

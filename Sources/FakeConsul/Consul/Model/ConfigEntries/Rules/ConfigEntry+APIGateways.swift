@@ -4,11 +4,15 @@
 extension ConfigEntry {
     func validateAPIGateway(_ release: ConsulRelease) throws(FormatError) {
         try validateMeta()
+        let tls = body.record("TLS")
+        if let tls { try TLSRule.validate(tls) }
+        try TLSRule.requireCluster(tls, place: "gateway")
+        if let refusal = body.record("Defaults").flatMap(Self.refusal(ofLimits:)) { throw FormatError(refusal) }
         let listeners = body.records("Listeners")
         try ConfigRule.require(!listeners.isEmpty, "api gateway must have at least one listener")
         try Self.validate(namesOf: listeners)
         try Self.refuseClashes(listeners)
-        for listener in listeners { try Self.validate(apiListener: listener, release) }
+        for listener in listeners { try Self.validate(apiListener: listener, gatewayTLS: tls, release) }
     }
 
     private static func validate(namesOf listeners: [ConfigRecord]) throws(FormatError) {
@@ -39,7 +43,9 @@ extension ConfigEntry {
         }
     }
 
-    private static func validate(apiListener listener: ConfigRecord, _ release: ConsulRelease) throws(FormatError) {
+    private static func validate(
+        apiListener listener: ConfigRecord, gatewayTLS: ConfigRecord?, _ release: ConsulRelease
+    ) throws(FormatError) {
         let named = listener.text("Protocol")
         let host = listener.text("Hostname")
         let port = listener.int("Port")
@@ -53,6 +59,15 @@ extension ConfigEntry {
             "host \(GoQuote.quote(host)) is not valid, a wildcard specifier is only allowed as the left-most label")
         guard let tls = listener.record("TLS") else { return }
         try validate(certificates: tls.records("Certificates"), release)
+        if let sds = tls.record("SDS") {
+            let place = "listener \(GoQuote.quote(listener.text("Name")))"
+            try TLSRule.requireCluster(tls, or: gatewayTLS, place: place)
+            try ConfigRule.require(
+                !sds.has("ClusterName") || sds.has("CertResource"),
+                "TLS.SDS.CertResource is required if ClusterName is set (\(place))")
+            try ConfigRule.require(
+                tls.list("Certificates").isEmpty, "\(place) cannot specify both TLS.Certificates and TLS.SDS")
+        }
         try TLSRule.validate(
             minimum: tls.text("MinVersion"), maximum: tls.text("MaxVersion"), suites: tls.texts("CipherSuites"))
     }
@@ -85,8 +100,15 @@ extension ConfigEntry {
 
     func validateTCPRoute() throws(FormatError) {
         try ConfigRule.require(body.list("Services").count <= 1, "tcp-route currently only supports one service")
+        let service = body.records("Services").first
+        if let refusal = service.flatMap({ Self.refusal(ofCertificateOf: $0) }) {
+            throw FormatError("Service[0], \(refusal)")
+        }
         try validateParents()
         try validateMeta()
+        if let refusal = service?.record("Limits").flatMap(Self.refusal(ofLimits:)) {
+            throw FormatError("Service[0], \(refusal)")
+        }
     }
 
     func validateHTTPRoute() throws(FormatError) {
@@ -98,7 +120,7 @@ extension ConfigEntry {
         try validateParents()
         try validateMeta()
         for (index, rule) in body.records("Rules").enumerated() {
-            if let refusal = Self.refusal(ofRule: rule) { throw FormatError("Rule[\(index)], \(refusal)") }
+            if let refusal = refusal(ofRule: rule) { throw FormatError("Rule[\(index)], \(refusal)") }
         }
     }
 
@@ -113,11 +135,23 @@ extension ConfigEntry {
         try ConfigRule.require(names.count == parents.count, "route parents must be unique")
     }
 
-    private static func refusal(ofRule rule: ConfigRecord) -> String? {
+    private func refusal(ofRule rule: ConfigRecord) -> String? {
         for (index, match) in rule.records("Matches").enumerated() {
-            if let refusal = refusal(ofMatch: match) { return "Match[\(index)], \(refusal)" }
+            if let refusal = Self.refusal(ofMatch: match) { return "Match[\(index)], \(refusal)" }
+        }
+        for (index, service) in rule.records("Services").enumerated() {
+            let refusal =
+                Self.refusal(ofCertificateOf: service, lacksHosts: body.list("Hostnames").isEmpty)
+                ?? service.record("Limits").flatMap(Self.refusal(ofLimits:))
+            if let refusal { return "Service[\(index)], \(refusal)" }
         }
         return nil
+    }
+
+    private static func refusal(ofCertificateOf service: ConfigRecord, lacksHosts: Bool = false) -> String? {
+        guard let sds = service.record("TLS")?.record("SDS") else { return nil }
+        if !sds.has("CertResource") { return "TLS.SDS.CertResource is required when service TLS.SDS is configured" }
+        return lacksHosts ? "service TLS.SDS requires route hostnames to be set" : nil
     }
 
     private static func refusal(ofMatch match: ConfigRecord) -> String? {

@@ -62,14 +62,21 @@ extension ConfigEntry {
 
     private static func refusal(ofHealthCheck check: ConfigRecord) -> String? {
         if check.int("Interval") < 0 { return "passive health check interval cannot be negative" }
-        for (field, name) in [
-            ("EnforcingConsecutive5xx", "enforcing_consecutive_5xx"), ("MaxEjectionPercent", "max_ejection_percent"),
-        ] where check.int(field) > 100 { return "passive health check \(name) must be a percentage between 0 and 100" }
+        for (field, name, isPercentage) in [
+            ("EnforcingConsecutive5xx", "enforcing_consecutive_5xx", true),
+            ("EnforcingConsecutiveGatewayFailure", "enforcing_consecutive_gateway_failure", true),
+            ("Consecutive5xx", "consecutive_5xx", false),
+            ("ConsecutiveGatewayFailure", "consecutive_gateway_failure", false),
+            ("MaxEjectionPercent", "max_ejection_percent", true),
+        ] where check[field] != .null && (isPercentage ? check.int(field) > 100 : check.int(field) == 0) {
+            let rule = isPercentage ? "a percentage between 0 and 100" : "greater than 0"
+            return "passive health check \(name) must be \(rule)"
+        }
         if check.int("BaseEjectionTime") < 0 { return "passive health check base_ejection_time cannot be negative" }
         return nil
     }
 
-    private static func refusal(ofLimits limits: ConfigRecord) -> String? {
+    static func refusal(ofLimits limits: ConfigRecord) -> String? {
         if limits.int("MaxConnections") < 0 { return "max connections cannot be negative" }
         if limits.int("MaxPendingRequests") < 0 { return "max pending requests cannot be negative" }
         if limits.int("MaxConcurrentRequests") < 0 { return "max concurrent requests cannot be negative" }

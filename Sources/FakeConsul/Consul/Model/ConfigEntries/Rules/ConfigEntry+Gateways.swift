@@ -2,15 +2,19 @@
 
 /// The rules of `ingress-gateway` and `terminating-gateway` (`consul agent/structs config_entry_gateways.go`).
 extension ConfigEntry {
-    func validateIngressGateway() throws(FormatError) {
+    func validateIngressGateway(_ release: ConsulRelease) throws(FormatError) {
         try validateMeta()
         let tls = body.record("TLS") ?? ConfigSchema["GatewayTLSConfig"].zero
         try TLSRule.validate(tls)
+        if release.has(.gatewaySDS) { try TLSRule.requireCluster(tls, place: "gateway") }
         var ports: Set<Int64> = []
         for listener in body.records("Listeners") {
             let port = listener.int("Port")
             try ConfigRule.require(ports.insert(port).inserted, "port \(port) declared on two listeners")
             try Self.validate(listener: listener, port: port)
+            if release.has(.gatewaySDS) {
+                try TLSRule.requireCluster(listener.record("TLS"), or: tls, place: "listener on port \(port)")
+            }
             try Self.validate(servicesOf: listener, port: port, gatewayTLS: tls)
         }
     }
@@ -190,6 +194,15 @@ enum TLSRule {
         "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384", "TLS_ECDHE_ECDSA_WITH_AES_256_CBC_SHA",
         "TLS_ECDHE_RSA_WITH_AES_256_CBC_SHA", "TLS_RSA_WITH_AES_256_GCM_SHA384", "TLS_RSA_WITH_AES_256_CBC_SHA",
     ]
+
+    /// Throws if the TLS settings name a certificate from SDS, but neither they nor the gateway's name its cluster.
+    static func requireCluster(_ tls: ConfigRecord?, or gateway: ConfigRecord? = nil, place: String) throws(FormatError)
+    {
+        guard let sds = tls?.record("SDS"), sds.has("CertResource") else { return }
+        try ConfigRule.require(
+            sds.has("ClusterName") || gateway?.record("SDS")?.has("ClusterName") == true,
+            "TLS.SDS.ClusterName is required if CertResource is set (\(place))")
+    }
 
     /// Validates a struct whose fields have names like `TLSMinVersion`.
     static func validate(_ record: ConfigRecord) throws(FormatError) {

@@ -9,7 +9,7 @@ extension ConfigEntry {
         case .serviceRouter: try validateRouter()
         case .serviceSplitter: try validateSplitter()
         case .serviceResolver: try validateResolver()
-        case .ingressGateway: try validateIngressGateway()
+        case .ingressGateway: try validateIngressGateway(release)
         case .terminatingGateway: try validateTerminatingGateway()
         case .serviceIntentions: try validateIntentions(release)
         case .mesh: try validateMesh()
@@ -140,7 +140,7 @@ extension ConfigEntry {
         case .serviceIntentions: normalizeIntentions()
         case .exportedServices: body.change("Services") { $0.set("Namespace", "") }
         case .apiGateway: normalizeAPIGateway()
-        case .httpRoute: normalizeHTTPRoute()
+        case .httpRoute: normalizeHTTPRoute(release)
         case .tcpRoute: nameParents()
         case .jwtProvider: if body.int("ClockSkewSeconds") == 0 { body["ClockSkewSeconds"] = .int(30) }
         case .serviceResolver, .terminatingGateway, .mesh, .samenessGroup, .boundAPIGateway, .fileSystemCertificate,
@@ -234,7 +234,8 @@ extension ConfigEntry {
         }
     }
 
-    private mutating func normalizeHTTPRoute() {
+    private mutating func normalizeHTTPRoute(_ release: ConsulRelease) {
+        let least: Int64 = release.has(.zeroWeights) ? 0 : 1
         nameParents()
         body.change("Rules") { rule in
             rule.change("Matches") { match in
@@ -245,7 +246,7 @@ extension ConfigEntry {
                     path.set("Value", "/")
                 }
             }
-            rule.change("Services") { service in if service.int("Weight") <= 0 { service["Weight"] = .int(1) } }
+            rule.change("Services") { service in if service.int("Weight") < least { service["Weight"] = .int(1) } }
         }
     }
 }
