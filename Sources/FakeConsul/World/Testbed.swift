@@ -233,6 +233,8 @@ extension Testbed {
 
     package func verify(_ check: JournalCheck) -> JournalVerdict { driver.world.journalReader.verify(check) }
 
+    package func isActive(fault id: String) -> Bool { FaultID(id).flatMap { cluster.faults[$0] } != nil }
+
     package var traceHash: String { cluster.trace.hash }
 
     /// Starts a cluster without sockets, whose clock moves only on request. When this returns, the cluster has leaders.

@@ -5,9 +5,9 @@ lasts          = "1m"
 
 given { put = "color"  value = "blue" }
 
-step { at = "5s"  upgrade = "s1"  to = "1.16" }
-step { at = "5s"  upgrade = "s2"  to = "1.16" }
-step { at = "5s"  upgrade = "s3"  to = "1.16" }
+step { at = "5s"  upgrade = "s1"  to = "1.16"  waits = false }
+step { at = "5s"  upgrade = "s2"  to = "1.16"  waits = false }
+step { at = "5s"  upgrade = "s3"  to = "1.16"  waits = false }
 
 expect { that = "leader elected" }
 expect { that = "value of color != blue" }

@@ -6,7 +6,7 @@ lasts          = "1m"
 
 load "orders" { writers = 2  rate = "1/s"  keys = "orders/" }
 
-step { at = "5s"  upgrade = "leader"  to = "1.22"  times = 2  every = "25s" }
+step { at = "5s"  upgrade = "leader"  to = "1.22"  times = 2  every = "5s" }
 
 expect { that = "elections >= 2" }
 expect { that = "errors of orders > 0" }

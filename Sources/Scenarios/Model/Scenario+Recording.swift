@@ -13,11 +13,12 @@ extension Scenario {
         let replay = try Replay(recording)
         while try replay.step() {}
         for (request, isDone) in zip(recording.requests, replay.successes) where isDone { recorded.add(request) }
-        let datacenters = recorded.datacenters
+        let datacenters = recorded.datacenters, release = try recording.release()
         self.init(
             "Recorded with seed \(recording.seed).", servers: datacenters[0].servers, clients: datacenters[0].clients,
             datacenters: datacenters.count == 1 ? "" : datacenters.map(\.text).joined(separator: ","),
-            configuration: Self.portable(recording.settings), token: try recording.managementToken()
+            consulVersion: release == .standard ? nil : release, configuration: Self.portable(recording.settings),
+            token: try recording.managementToken()
         ) { for step in recorded.steps { step } }
         expectations = derivedExpectations(seed: recording.seed)
     }
@@ -35,7 +36,10 @@ extension Scenario {
     /// The settings that mean something on another machine.
     private static func portable(_ settings: JSONValue) -> String {
         guard case .object(let members) = settings else { return "" }
-        let rest = members.filter { !bound.contains($0.name) }
+        var rest = members.filter { !bound.contains($0.name) }
+        if let releases = settings["simulation"]?["agent_versions"] {
+            rest.append(("simulation", .object([("agent_versions", releases)])))
+        }
         return rest.isEmpty ? "" : JSONValue.object(rest).compact
     }
 

@@ -109,13 +109,25 @@ final class ActionRunner {
             run.registers.forgetAll()
             run.timeline.forgetLeaders()
         }
-        start("/sim/v1/faults", Injection(fault, lifetime: time).json, of: step) {
-            done($0.map(fault.inScenario))
+        var shown: (id: String, end: () -> Void) = ("", {})
+        start("/sim/v1/faults", Injection(fault, lifetime: time).json, of: step) { [self] refusal in
+            guard case .upgrade = fault, refusal == nil, time == nil else { return done(refusal.map(fault.inScenario)) }
+            awaitUpgrade(shown.id, until: testbed.now + .seconds(3600)) { refusal in
+                shown.end()
+                done(refusal)
+            }
         } show: { [self] answer in
             let end = show(fault.kind, fault.detail, on: answer["agents"]?.elements.map(\.text) ?? [], for: time)
             if fault.isMomentary { end() }
-            return (answer.text("id"), end)
+            shown = (answer.text("id"), end)
+            return shown
         }
+    }
+
+    private func awaitUpgrade(_ id: String, until limit: Instant, _ done: @escaping Done) {
+        guard testbed.isActive(fault: id) else { return done(nil) }
+        guard testbed.now < limit else { return done("the upgrade is not over after an hour") }
+        testbed.after(.milliseconds(100)) { [self] in awaitUpgrade(id, until: limit, done) }
     }
 
     /// Starts something that ends when its path is deleted.

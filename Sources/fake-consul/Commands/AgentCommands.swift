@@ -172,7 +172,8 @@ enum RunCommand {
         if failures.first?.release == releases.first { return failures[0].status }
         defer { if path.isEmpty { unlink(recording) } }
         for (release, _) in failures {
-            Terminal.printError("\n\(try UpgradeReport(Recording(path: recording), to: release))")
+            let report = try? UpgradeReport(Recording(path: recording), to: release)
+            if let report { Terminal.printError("\n\(report)") }
         }
         return failures.first?.status ?? 0
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 import FakeConsul
+import LibC
 
 extension Subcommand {
     static var simulation: [Subcommand] { statusCommands + faultCommands + clockCommands + wireCommands }
@@ -218,11 +219,17 @@ extension Subcommand {
                 return Terminal.print(
                     "The clock is paused: `sim advance` moves the upgrade on, and `sim faults` shows it")
             }
-            _ = try call.ask("POST", "/sim/v1/clock/sleep", Array(#"{"for":"200ms"}"#.utf8))
+            usleep(100_000)
             guard let next = try get("faults").elements.first(where: { $0.text("id") == id }) else { break }
             upgrade = next
         }
-        Terminal.print("\(id) is over")
+        let chosen = Set(upgrade.list("agents").map(\.text)), release = upgrade.text("to")
+        let rest = try get("cluster").list("agents").filter {
+            chosen.contains($0.text("name")) && $0.text("consul_version") != release
+        }
+        guard let first = rest.first?.text("name") else { return Terminal.print("\(id) is over") }
+        let others = rest.count > 1 ? " and \(rest.count - 1) more" : ""
+        throw CommandError("\(id) was stopped before \(first)\(others) had \(release)")
     }
 
     /// In scenarios, each step has a `wait` of its own, so that of an upgrade is called `waits`.

@@ -233,9 +233,51 @@ struct MixedReleasesTests {
         let id = try world.inject(.upgrade("all", to: .v1_22))
         world.advance(by: .seconds(5))
         world.undo(id)
+        world.advance(by: .seconds(1))
+        expectEqual(world.cluster.links[world["s1"].machine], .running)
         world.advance(by: .seconds(300))
         expectEqual(Self.all.filter { world[$0].identity.release == .v1_22 }, ["s1"])
-        expectEqual(world.cluster.links[world["s1"].machine], .running)
+    }
+
+    @Test func upgrade_beginsWithADeadServer() throws {
+        let world = try start()
+        try world.inject(.crash("s3"))
+        try world.upgrade("all", to: .v1_22)
+        expect(world.cluster.faults.active.isEmpty)
+    }
+
+    @Test func crashDuringAnUpgrade_lastsUntilItIsUndone() throws {
+        let world = try start()
+        let id = try world.inject(.upgrade("c1", to: .v1_22)), crash = try world.inject(.crash("c1"))
+        world.advance(by: .seconds(60))
+        expectEqual(world.cluster.faults[id]?.waitsFor, "c1, which is not running")
+        world.undo(crash)
+        expect(world.wait(.seconds(60)) { world.cluster.faults[id] == nil })
+    }
+
+    @Test func twoUpgradesAtOnce_waitForEachOther() throws {
+        let world = try start()
+        try world.inject(.upgrade("s1", to: .v1_22))
+        let id = try world.inject(.upgrade("s3", to: .v1_22))
+        expectEqual(world.cluster.faults[id]?.waitsFor, "s1, which is not running")
+    }
+
+    @Test func rollback_beginsWithTheClientAgents() throws {
+        let world = try TestWorld(servers: 3, clients: 1, json: #"{"simulation":{"consul_version":"2.0"}}"#)
+        let id = try world.inject(.upgrade("all", to: .v1_22))
+        expectEqual(world.cluster.faults[id]?.waitsFor, "c1, which starts again as 1.22.0")
+    }
+
+    @Test func serverWith122_dropsWhatCameWith20() throws {
+        let json = #"{"simulation":{"consul_version":"1.22"}}"#, world = try TestWorld(servers: 3, json: json)
+        try world.lead("s2")
+        try world.upgrade("s1", to: .v2_0)
+        let check = #"{"Defaults":{"PassiveHealthCheck":{"MaxFailures":3,"Consecutive5xx":7}}}"#
+        let entry = #"{"Kind":"service-defaults","Name":"web","UpstreamConfig":\#(check)}"#
+        expectEqual(world.send("PUT", "/v1/config", entry, at: "s1")?.text, "true")
+        let found = try world.json("GET", "/v1/config/service-defaults/web", at: "s1").compact
+        expect(found.contains("MaxFailures") && !found.contains("Consecutive5xx"), found)
+        expectEqual(world.send("GET", "/v1/imported-services", at: "s1")?.status, 500)
     }
 
     @Test func impossibleUpgrades_areRefused() throws {

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MIT
 
-import Scenarios
 import TestSupport
 import Testing
 
 @testable import FakeConsul
+@testable import Scenarios
 
 /// Recordings become scenarios.
 struct RecordedScenarioTests {
@@ -45,6 +45,17 @@ struct RecordedScenarioTests {
         expectEqual(scenario.steps.map(\.name), ["", "", "", "", "", "", "f1", "", ""])
         let run = try scenario.run()
         expectEqual(run.outcome, .held, "\(run)\n\(scenario.text)")
+    }
+
+    @Test func recordedUpgrade_keepsItsReleases_andLastsUntilItIsOver() throws {
+        let settings = #"simulation { servers = 3  consul_version = "1.16"  agent_versions = "s1=1.20" }"#
+        let recorded = try RecordedWorld(settings, seed: 1)
+        recorded.send("POST", "/sim/v1/faults", #"{"kind":"upgrade","selector":"all","to":"1.22"}"#)
+        let recording = try Recording(recorded.bytes), scenario = try Scenario(recording)
+        expect(scenario.consulVersion == .v1_16 && scenario.configuration.contains("s1=1.20"), scenario.text)
+        let run = try scenario.run()
+        expect(run.holds && run.lasted > .seconds(60), "\(run)")
+        expect((try? UpgradeReport(recording, to: .v1_22)) == nil)
     }
 
     /// The servers of the recording have no leader for half a minute.

@@ -90,7 +90,7 @@ struct Mutation: Sendable {
         .replacing(#"upgrade = "all""#, in: "upgrade", with: #"waits = false  upgrade = "all""#),
         .replacing("waits = false", in: "upgrade-in-a-hurry", with: "waits = true"),
         .replacing(
-            #"upgrade = "leader"  to = "1.22"  times = 2  every = "25s""#, in: "upgrade-leader-first",
+            #"upgrade = "leader"  to = "1.22"  times = 2  every = "5s""#, in: "upgrade-leader-first",
             with: #"upgrade = "followers"  to = "1.22""#),
     ]
 }

@@ -92,7 +92,7 @@ extension Cluster {
         switch fault.fault {
         case .restart(_, let wipingData, let atNewAddress):
             for number in fault.agents {
-                release(number, from: { $0.endsProcesses || $0.freezes }, restarting: false)
+                endFaults(thatStop: number)
                 if let instance = instances[number] {
                     crash(instance)
                     start(instance)
@@ -135,7 +135,7 @@ extension Cluster {
                 deploy(fault.agents, as: plan) { [unowned self] in
                     faults[fault.id] != nil
                 } replace: { [unowned self] in
-                    release($0, from: { $0.endsProcesses || $0.freezes }, restarting: false)
+                    endFaults(thatStop: $0)
                 } done: { [unowned self] in
                     undo(fault.id)
                 }
@@ -143,10 +143,9 @@ extension Cluster {
         }
     }
 
-    /// Starts a dead agent, which ends the faults that have stopped it.
-    func start(afterFaults agent: Agent) {
-        release(agent.number, from: { $0.endsProcesses || $0.freezes }, restarting: false)
-        restart(agent)
+    /// Ends the faults that stop an agent or an instance, before its process is replaced. Starts nothing.
+    func endFaults(thatStop number: Int) {
+        release(number, from: { $0.endsProcesses || $0.freezes }, restarting: false)
     }
 
     /// Removes an agent from faults that stop its process.

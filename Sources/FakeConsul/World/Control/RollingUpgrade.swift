@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 
-/// An operator who gives agents another release: followers first, then the leader, then the client agents.
+/// An operator who gives agents another release: followers first, then the leader, then the client agents. A rollback
+/// begins with the client agents.
 final class RollingUpgrade {
     private unowned let cluster: Cluster
     private let id: FaultID
@@ -36,14 +37,17 @@ final class RollingUpgrade {
 
     private func next() {
         guard cluster.faults[id] != nil else { return }
-        guard !servers.isEmpty else { return clients.isEmpty ? _ = cluster.undo(id) : replaceClients() }
-        let agent = servers.remove(at: servers.firstIndex { !$0.isLeader } ?? 0)
+        if let client = clients.first, servers.isEmpty || release < client.identity.release { return replaceClients() }
+        guard !servers.isEmpty else { return _ = cluster.undo(id) }
+        // Everything would wait for a server that is down already.
+        let place = servers.firstIndex { !isRunning($0) } ?? servers.firstIndex { !$0.isLeader }
+        let agent = servers.remove(at: place ?? 0)
         let anyServer = { [self] in isRunning(agent) ? peers(of: agent).lazy.compactMap(obstacle).first : nil }
         if !waits, let server = peers(of: agent).first(where: { $0 !== agent && isRunning($0) && !hasVote($0) }) {
             note("\(server.name) has no vote yet: wait for `Voter` in `operator raft list-peers` before the next")
         }
         wait(for: anyServer) { [self] in
-            guard agent.isLeader, peers(of: agent).count > 1 else { return replaceServer(agent) }
+            guard isRunning(agent), agent.isLeader, peers(of: agent).count > 1 else { return replaceServer(agent) }
             guard waits, isRolling else {
                 note("\(agent.name) leads, so writes fail until an election: upgrade the leader last, after a transfer")
                 return replaceServer(agent)
@@ -80,19 +84,25 @@ final class RollingUpgrade {
         }
     }
 
-    /// Ends an agent as SIGTERM does, and starts it with the other release, even if the upgrade is undone meanwhile.
+    /// Ends an agent as SIGTERM does, and starts it with the other release: at once if the upgrade is undone meanwhile.
     private func replace(_ agent: Agent, after downtime: Duration, then proceed: @escaping () -> Void) {
         let leaves = isRunning(agent) && agent.configuration.leave.onTerminate && cluster.agents.count > 1
         if leaves { cluster.leave(agent) } else { cluster.terminate(agent) }
+        cluster.endFaults(thatStop: agent.number)
         cluster.faults[id]?.waitsFor = "\(agent.name), which starts again as \(release)"
         // Consul waits 15 seconds at most for its leave.
         let process = agent.incarnation, limit = cluster.now + .seconds(15)
-        poll(until: { [self] in !isRunning(agent) || agent.incarnation != process || cluster.now >= limit }) { [self] in
-            cluster.machines.schedule(at: cluster.now + downtime) { [self] in
-                cluster.crash(agent)
-                agent.configuration.run(as: release)
-                agent.identity.release = release
-                cluster.start(afterFaults: agent)
+        poll { [self] in
+            cluster.links[agent.machine] != .running || agent.incarnation != process || cluster.now >= limit
+        } then: { [self] in
+            cluster.crash(agent)
+            agent.configuration.run(as: release)
+            agent.identity.release = release
+            let end = cluster.now + downtime
+            poll(until: { [self] in cluster.now >= end || cluster.faults[id] == nil }) { [self] in
+                // Other faults may have come meanwhile.
+                if !agent.faults.isDown { cluster.restart(agent) }
+                if agent.faults.isFrozen { cluster.freeze(agent) }
                 proceed()
             }
         }
@@ -134,7 +144,7 @@ final class RollingUpgrade {
             ? nil : "\(agent.name), which is not healthy yet (`operator autopilot state`)"
     }
 
-    private func isRunning(_ agent: Agent) -> Bool { cluster.links[agent.machine] == .running }
+    private func isRunning(_ agent: Agent) -> Bool { cluster.links[agent.machine] == .running && !agent.isTerminating }
 
     private func peers(of agent: Agent) -> [Agent] {
         cluster.serverAgents.filter { $0.identity.datacenter == agent.identity.datacenter }
@@ -157,9 +167,9 @@ final class RollingUpgrade {
         if let first = losers.first {
             let names = losers.map(\.name).joined(separator: ", ")
             let outcome =
-                peers(of: first).count > 1
-                ? "Each gets the data back from the leader, but only if you go back one by one"
-                : "All writes since the last Raft snapshot will be lost: take `snapshot save` first"
+                waits && peers(of: first).count > 1
+                ? "Each gets the data back from the leader, as long as you wait for that before the next"
+                : "All writes since the last Raft snapshot can be lost: take `snapshot save` first"
             note("Consul \(release) cannot read `raft/wal`, so \(names) will start without a log. \(outcome)")
         }
         guard let state = servers.first?.server?.store.snapshot else { return }

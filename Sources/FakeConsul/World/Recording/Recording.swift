@@ -85,11 +85,15 @@ package struct Recording {
 
     package var seed: UInt64 { origin.seed }
 
-    /// The Consul release that the agents behaved as.
-    package func release() throws(SettingError) -> ConsulRelease { try plans().first?.identity.release ?? .standard }
+    /// The Consul release that the agents began with, except for those in `agent_versions`.
+    package func release() throws(SettingError) -> ConsulRelease {
+        do { return try firstConfiguration.load().simulation.release } catch { throw Self.damage(error) }
+    }
 
     /// The settings of all flags and configuration files, in the first process if there are several.
-    package var settings: JSONValue { (joined.first?.configuration ?? origin.configuration).settings }
+    package var settings: JSONValue { firstConfiguration.settings }
+
+    private var firstConfiguration: ConfigurationRecord { joined.first?.configuration ?? origin.configuration }
 
     static func damage(_ error: FormatError) -> SettingError {
         SettingError("the recording is damaged: \(error.message)")

@@ -36,8 +36,12 @@ package struct UpgradeReport {
     /// Plays a recording to agents of two releases and compares the answers.
     ///
     /// - Parameter from: the release before the upgrade; nil for the recorded one.
-    /// - Throws: `SettingError` if the recording is damaged.
+    /// - Throws: `SettingError` if the recording is damaged, or has an upgrade itself.
     package init(_ recording: Recording, from: ConsulRelease? = nil, to: ConsulRelease) throws(SettingError) {
+        for request in recording.requests where request.agent == nil {
+            guard case .upgrade = try? Injection(body: request.body).fault else { continue }
+            throw SettingError("the recording has an upgrade, so no answers can be compared: record a run without one")
+        }
         let release = try recording.release(), from = from ?? release, recorded = try Rerun(recording, as: release)
         func run(as other: ConsulRelease) throws(SettingError) -> Rerun {
             other == release ? recorded : try Rerun(recording, as: other, following: recorded)

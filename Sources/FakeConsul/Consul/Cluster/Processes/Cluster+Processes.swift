@@ -16,6 +16,7 @@ extension Cluster {
     /// Ends an agent's process like SIGTERM without a leave. `proceed` is called just before.
     func terminate(_ agent: Agent, then proceed: @escaping () -> Void = {}) {
         guard links[agent.machine] == .running else { return crash(agent) }
+        agent.isTerminating = true
         endQueries(of: agent)
         // The answers need some time to leave.
         later(.milliseconds(2), at: agent) { [unowned self] in

@@ -50,8 +50,9 @@ extension AgentConfiguration {
                 for pair in (stanza.tree.string("agent_versions") ?? "").split(separator: ",") {
                     let sides = pair.split(separator: "=").map { String($0).trimmingWhitespace() }
                     guard sides.count == 2, let release = ConsulRelease(sides[1]) else {
-                        let text = GoQuote.quote(String(pair))
-                        return stanza.report.fail("simulation.agent_versions: must be like s1=2.0,c1=2.0, not \(text)")
+                        let form = sides.count == 2 ? ConsulRelease.form : "like s1=2.0,c1=2.0"
+                        let text = GoQuote.quote(sides.count == 2 ? sides[1] : String(pair))
+                        return stanza.report.fail("simulation.agent_versions: must be \(form), not \(text)")
                     }
                     simulation.agentReleases[sides[0]] = release
                 }

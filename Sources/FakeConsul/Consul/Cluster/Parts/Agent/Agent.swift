@@ -121,6 +121,8 @@ struct AgentView {
 final class AgentMemory {
     /// True while a server drains before it leaves. It no longer forwards requests to the leader.
     var isLeaving = false
+    /// True in the moment between SIGTERM and the end of the process.
+    var isTerminating = false
     /// The servers that a client agent calls.
     var servers = ServerList()
     /// Called when a client agent sees a new server, with true for the first one (Consul's `ServerUp`).
