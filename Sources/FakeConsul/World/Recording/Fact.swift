@@ -30,7 +30,7 @@ indirect enum Fact {
     case leaving(process: String)
     /// A process wants to end without a leave. Its agents answer their blocking queries first.
     case terminating(process: String)
-    /// A shared world goes on from a checkpoint: from this one, or for nil from one that it takes now if it is calm.
+    /// A shared world restarts from this checkpoint. With nil, it takes a new one if it is calm.
     case checkpoint(Checkpoint?)
     /// Somebody has called an instance's address, and nobody has answered.
     case missed(String, client: String)
