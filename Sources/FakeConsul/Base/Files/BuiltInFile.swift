@@ -27,9 +27,12 @@ package struct BuiltInFile: @unchecked Sendable {
 
     /// Returns the lines of a table, without the word that each begins with.
     static func lines(of name: String) -> [(name: String, text: String)] {
-        String(decoding: named(name)?.content ?? [], as: UTF8.self).split(separator: "\n").map { line in
-            let end = line.firstIndex(of: " ") ?? line.endIndex
-            return (String(line[..<end]), String(line[end...].dropFirst()))
+        // In bytes, because characters took a quarter of an agent's start.
+        Array(named(name)?.content ?? []).split(separator: UInt8(ascii: "\n")).map { line in
+            let name = line.prefix { $0 != UInt8(ascii: " ") }
+            return (
+                String(decoding: name, as: UTF8.self), String(decoding: line.dropFirst(name.count + 1), as: UTF8.self)
+            )
         }
     }
 

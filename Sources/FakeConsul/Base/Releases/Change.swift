@@ -63,7 +63,7 @@ package enum Change: Int, CaseIterable, Sendable {
     }
 
     private static let entries = zip(allCases, BuiltInFile.lines(of: "changes.txt")).map { change, line in
-        precondition(line.name == "\(change)", "changes.txt has \(line.name) in the place of \(change)")
+        assert(line.name == "\(change)", "changes.txt has \(line.name) in the place of \(change)")
         return Entry(line.text)
     }
 
