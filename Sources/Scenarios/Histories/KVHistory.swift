@@ -276,6 +276,7 @@ struct Registers {
             if case .put(let value) = operation.action, operation.completedAt == nil, !values.contains(value) {
                 return true
             }
+            if touched.isEmpty { return false }
             let key = operation.key.drop { $0 != ":" }.dropFirst()
             return touched.contains { $0.hasSuffix("/") ? key.hasPrefix($0) : key == $0 }
         }

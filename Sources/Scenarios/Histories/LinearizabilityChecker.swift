@@ -20,17 +20,16 @@ public enum LinearizabilityChecker {
     ///
     /// - Parameter limit: the maximum number of configurations to visit for each key.
     public static func check(_ history: KVHistory, limit: Int = 200_000) -> Result {
-        var keys: [String] = []
-        var byKey: [[UInt8]: [KVHistory.Operation]] = [:]
+        var places = Numbering()
+        var byKey: [[KVHistory.Operation]] = []
         for operation in history.operations {
-            // Keys are bytes: strings that only look the same are different keys.
-            let bytes = Array(operation.key.utf8)
-            if byKey[bytes] == nil { keys.append(operation.key) }
-            byKey[bytes, default: []].append(operation)
+            let place = places.number(of: operation.key)
+            if place == byKey.count { byKey.append([]) }
+            byKey[place].append(operation)
         }
         var verdict = Result.valid
-        for key in keys {
-            let operations = byKey[Array(key.utf8)] ?? []
+        for operations in byKey {
+            let key = operations[0].key
             var search = LinearizationSearch(KVStep.steps(of: operations), limit: limit)
             switch search.run() {
             case .found: continue
@@ -43,27 +42,38 @@ public enum LinearizabilityChecker {
     }
 }
 
+/// Numbers texts from zero up. They count as bytes: strings that only look the same are different.
+private struct Numbering {
+    private struct Key: Hashable {
+        let text: String
+
+        static func == (a: Key, b: Key) -> Bool { a.text.utf8.elementsEqual(b.text.utf8) }
+    }
+
+    private var numbers: [Key: Int] = [:]
+
+    mutating func number(of text: String) -> Int {
+        if let known = numbers[Key(text: text)] { return known }
+        numbers[Key(text: text)] = numbers.count
+        return numbers.count - 1
+    }
+}
+
 extension KVStep {
     /// Converts the operations of one key, with numbers for the values.
     static func steps(of operations: [KVHistory.Operation]) -> [KVStep] {
-        var numbers: [[UInt8]: Int] = [:]
-        func number(_ value: String) -> Int {
-            let bytes = Array(value.utf8)
-            let number = numbers[bytes] ?? numbers.count
-            numbers[bytes] = number
-            return number
-        }
+        var numbers = Numbering()
         return operations.map { operation in
             let action: Action =
                 switch operation.action {
                 case .get: .get
-                case .put(let value): .put(number(value))
+                case .put(let value): .put(numbers.number(of: value))
                 case .delete: .delete
-                case .cas(let value, let index): .cas(number(value), index: index)
+                case .cas(let value, let index): .cas(numbers.number(of: value), index: index)
                 }
             let outcome: Outcome =
                 switch operation.outcome {
-                case .found(let value, let index): .found(number(value), index: index)
+                case .found(let value, let index): .found(numbers.number(of: value), index: index)
                 case .notFound: .notFound
                 case .done(let isDone): .done(isDone)
                 case .unknown: .unknown
