@@ -65,11 +65,14 @@ extension RaftNode {
     }
 
     private func indexHeldByQuorum() -> LogIndex {
-        var held = followers.filter(\.hasVote).map(\.match)
-        if membership.latest.hasVote(id) { held.append(log.lastIndex) }
-        guard !held.isEmpty else { return 0 }
-        held.sort()
-        return held[(held.count - 1) / 2]
+        let own = membership.latest.hasVote(id) ? 1 : 0
+        let quorum = (own + followers.count { $0.hasVote }) / 2 + 1
+        var held: LogIndex = own >= quorum ? log.lastIndex : 0
+        for position in followers.indices where followers[position].match > held {
+            let match = followers[position].match
+            if own + followers.count(where: { $0.hasVote && $0.match >= match }) >= quorum { held = match }
+        }
+        return held
     }
 
     /// False if the lease cannot expire, because the node and the followers that rest with it are a quorum.

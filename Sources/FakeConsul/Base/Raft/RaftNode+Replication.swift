@@ -38,8 +38,11 @@ extension RaftNode {
             deadlines[.replication(to: follower.id)] == nil
         else { return }
         // Slow down while there are no replies. A follower that answers again is served at once.
-        let base = timings.commitTimeout * (1 << min(follower.unanswered, 10))
-        let delay = spread(min(base, max(timings.heartbeatTimeout / 2, timings.commitTimeout)))
+        var base = timings.commitTimeout
+        if follower.unanswered > 0 {
+            base = min(base * (1 << min(follower.unanswered, 10)), max(timings.heartbeatTimeout / 2, base))
+        }
+        let delay = spread(base)
         arm(.replication(to: follower.id), after: delay + RaftTimings.backoff(after: follower.failures))
     }
 

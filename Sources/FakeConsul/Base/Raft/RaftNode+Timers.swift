@@ -17,7 +17,7 @@ extension RaftNode {
 
     /// Returns a random duration from the base up to twice the base, exclusive. hashicorp/raft draws all its timeouts
     /// this way.
-    mutating func spread(_ base: Duration) -> Duration { random.duration(in: base..<(base * 2)) }
+    mutating func spread(_ base: Duration) -> Duration { random.duration(in: base..<(base + base)) }
 
     /// Returns the remaining time of a `spread(base)` that started at an unknown time.
     mutating func residual(of base: Duration) -> Duration {

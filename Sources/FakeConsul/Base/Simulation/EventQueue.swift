@@ -77,7 +77,7 @@ struct EventQueue<Event> {
 
     /// Removes and returns the next event if it is due by the limit.
     mutating func popNext(upTo limit: Instant) -> (deadline: Instant, event: Event)? {
-        guard let top = heap.first, top.deadline <= limit, let event = slots[top.slot].event else { return nil }
+        guard let top = heap.first, top.deadline <= limit, let event = slots[top.slot].event.take() else { return nil }
         removeTop()
         dropCancelledTop()
         return (top.deadline, event)
@@ -91,24 +91,20 @@ struct EventQueue<Event> {
         }
     }
 
+    /// Removes the first node, whose slot must be empty.
     private mutating func removeTop() {
         let top = heap[0]
-        free(top.slot)
+        freeSlots.append(top.slot)
         let last = heap.removeLast()
         guard !heap.isEmpty else { return }
         heap[0] = last
         siftDown(from: 0)
     }
 
-    private mutating func free(_ slot: Int) {
-        slots[slot].event = nil
-        freeSlots.append(slot)
-    }
-
     private mutating func rebuild() {
         var kept: [Node] = []
         kept.reserveCapacity(count)
-        for node in heap { if slots[node.slot].event == nil { free(node.slot) } else { kept.append(node) } }
+        for node in heap { if slots[node.slot].event == nil { freeSlots.append(node.slot) } else { kept.append(node) } }
         heap = kept
         cancelledNodes = 0
         for index in stride(from: heap.count / 2 - 1, through: 0, by: -1) { siftDown(from: index) }

@@ -40,7 +40,11 @@ extension Instant: InstantProtocol {
 
 extension Duration {
     /// The duration in whole nanoseconds, limited to ±292 years.
-    public var nanoseconds: Int64 { Int64(clamping: attoseconds / 1_000_000_000) }
+    public var nanoseconds: Int64 {
+        // A division of 128 bits is slow. Up to two hours, 64 are enough, because 10⁹ is 2⁹ × 1,953,125.
+        if let short = UInt64(exactly: attoseconds >> 9) { return Int64(short / 1_953_125) }
+        return Int64(clamping: attoseconds / 1_000_000_000)
+    }
 
     /// The duration in milliseconds, rounded. Dividing durations gives a `Double`, which can be just below the number.
     package var milliseconds: Int64 { nanoseconds / 1_000_000 + nanoseconds % 1_000_000 / 500_000 }
