@@ -41,6 +41,9 @@ final class EmbeddedWorld: WorldDriver {
 
     func cancel(_ timer: EventID) { agenda.cancel(timer) }
 
+    /// Cancels all timers of clients, and so lets go of what their closures hold.
+    func cancelAll() { agenda = EventQueue() }
+
     func advance(by duration: Duration) { advance(to: now + duration) }
 
     func advance(to end: Instant) {

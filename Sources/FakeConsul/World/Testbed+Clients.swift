@@ -25,15 +25,16 @@ extension Testbed {
 
     private func request(_ method: String, _ target: String, _ body: [UInt8], _ token: String) -> Request? {
         let line = method + " " + target
-        var known = parsed[line]
-        if known == nil {
-            known = Request(method: method, target: target, headers: [], body: [])
-            if parsed.count == Self.maxParsedRequests { parsed = [:] }
-            parsed[line] = known
-        }
-        guard var request = known else { return nil }
+        guard var request = parsed[line] ?? parse(method, target, as: line) else { return nil }
         (request.body, request.declaredLength) = (body, nil)
         if !token.isEmpty { request.headers.add(.consulToken, token) }
+        return request
+    }
+
+    private func parse(_ method: String, _ target: String, as line: String) -> Request? {
+        let request = Request(method: method, target: target, headers: [], body: [])
+        if parsed.count == Self.maxParsedRequests { parsed = [:] }
+        parsed[line] = request
         return request
     }
 

@@ -48,7 +48,7 @@ package final class Testbed {
     var parsed: [String: Request] = [:]
     private var isLooking = false
     /// The index of the newest change of the catalog that each server has applied.
-    private var catalogIndexes: [Int: UInt64] = [:]
+    private var catalogIndexes: [MachineID: UInt64] = [:]
     /// The agents whose process has changed since `takeChangedAgents`.
     private var changedProcesses: Set<Int> = []
     var cluster: Cluster { driver.world.cluster }
@@ -97,7 +97,7 @@ package final class Testbed {
         case .all: changed()
         case .catalog:
             let index = cluster.agents[agent].server?.store.catalog.indexes.newest
-            if catalogIndexes.updateValue(index ?? 0, forKey: agent) != index { changed() }
+            if catalogIndexes.updateValue(index ?? 0, forKey: MachineID(agent)) != index { changed() }
         }
     }
 }
@@ -243,8 +243,10 @@ extension Testbed {
     ///   - simulation: the settings of the stanza `simulation`, such as `servers`.
     ///   - configuration: settings from Consul's configuration files, in HCL or JSON.
     ///   - recording: the target of a recording, which `endRecording` completes.
+    ///   - isObserved: false if nobody will read the agents' logs and metrics.
     package convenience init(
-        simulation: JSONValue, configuration: String, seed: UInt64, recording: RecordingTarget? = nil
+        simulation: JSONValue, configuration: String, seed: UInt64, recording: RecordingTarget? = nil,
+        isObserved: Bool = true
     ) throws(SettingError) {
         var settings: [String: ConfigurationTree.Value] = [:]
         if case .object(let members) = simulation {
@@ -257,6 +259,7 @@ extension Testbed {
         }
         // The agents' logs are never read here.
         settled.log.levelName = "ERROR"
+        settled.isObserved = isObserved
         var plan = WorldPlan(settled, seed: seed)
         // Scenarios begin with leaders, even if the configuration asks for a cold start.
         plan.startsCold = false
@@ -281,6 +284,9 @@ extension Testbed {
 
     /// Writes out the rest of the recording, if there is one.
     package func endRecording() { driver.world.recorder?.end(because: "the scenario is over") }
+
+    /// Cancels all timers. They hold the scenario, which holds the testbed, so neither would be freed.
+    package func cancelTimers() { (driver as? EmbeddedWorld)?.cancelAll() }
 
     /// Moves the clock from event to event until the condition holds. Returns false if it does not hold in time.
     package func advance(within limit: Duration, until condition: () -> Bool) -> Bool {

@@ -54,6 +54,7 @@ package struct AlertTest: Sendable {
     package func play(_ scenario: Scenario, seed: UInt64) throws -> AlertRun {
         let scenario = prepared(scenario)
         let testbed = try scenario.makeTestbed(seed: seed)
+        defer { testbed.cancelTimers() }
         let log = ScrapeLog(testbed, plan(token: scenario.token))
         let start = testbed.now
         testbed.advance(by: calm)

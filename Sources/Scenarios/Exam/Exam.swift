@@ -188,6 +188,7 @@ extension ExamReport {
         var results: [Situation] = []
         for situation in situations {
             let testbed = try situation.makeTestbed(seed: seed)
+            defer { testbed.cancelTimers() }
             var result: Situation?
             let candidate = SituationRun.Candidate(simulated: (load, services))
             SituationRun(situation, on: testbed, rules, candidate) { result = $0 }.begin()

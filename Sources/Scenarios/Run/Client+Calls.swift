@@ -46,9 +46,14 @@ extension Client {
     private func end(_ sent: Duration, _ status: Int, _ trouble: String) {
         if run.isOver { return }
         let answer = RequestEvent.Answer(
-            isError: !trouble.isEmpty, status: status, took: run.now - sent, words: String(trouble.prefix(200)))
+            isError: !trouble.isEmpty, status: status, took: run.now - sent, words: trouble.shortened)
         run.note(self, answer)
     }
+}
+
+extension String {
+    /// The first 200 characters. Counting bytes is much faster than counting those.
+    var shortened: String { utf8.count <= 200 ? self : String(prefix(200)) }
 }
 
 extension JSONValue {

@@ -145,7 +145,7 @@ final class Client {
     /// Sends a request. The statuses in `fine` are no errors.
     func ask(
         _ method: String, _ target: String, _ body: String = "", within limit: Duration = .seconds(10),
-        fine: Set<Int> = [200], then: @escaping (HTTPAnswer, _ isFine: Bool) -> Void
+        fine: [Int] = [200], then: @escaping (HTTPAnswer, _ isFine: Bool) -> Void
     ) {
         let sent = note(nil)
         let target = isElsewhere ? target + (target.contains("?") ? "&" : "?") + "dc=" + datacenter : target
@@ -154,7 +154,7 @@ final class Client {
             act { [self] in
                 let isFine = fine.contains(answer.status)
                 let words = isFine ? "" : "\(method) \(target): " + (answer.status == 0 ? "no answer" : answer.text)
-                end(sent, status: answer.status, isFine: isFine, String(words.prefix(200)))
+                end(sent, status: answer.status, isFine: isFine, words.shortened)
                 then(answer, isFine)
             }
         }
@@ -216,7 +216,7 @@ final class Client {
     }
 
     private func follow(
-        _ target: String, from index: UInt64, fine: Set<Int>, _ rate: Rate, see: @escaping (HTTPAnswer) -> Void,
+        _ target: String, from index: UInt64, fine: [Int], _ rate: Rate, see: @escaping (HTTPAnswer) -> Void,
         next: @escaping (UInt64) -> Void
     ) {
         let sent = run.now

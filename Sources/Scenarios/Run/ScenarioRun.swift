@@ -77,7 +77,7 @@ public struct ScenarioRun: Sendable {
         links = running.testbed.changedLinks(since: began)
         agents = running.testbed.agents
         instances = running.testbed.instances(since: began)
-        calls = Dictionary(grouping: running.testbed.calls(after: 0), by: \.agent)
+        calls = instances.isEmpty ? [:] : Dictionary(grouping: running.testbed.calls(after: 0), by: \.agent)
         lasted = running.now
         playedFor = running.command
         healed = running.healed
@@ -113,11 +113,15 @@ extension Scenario {
     /// - Throws: `SettingError` if the scenario makes no sense, or the cluster has no such agents.
     public func run(seed: UInt64 = 1, recording file: String? = nil) throws(SettingError) -> ScenarioRun {
         let target = try file.map { (file) throws(SettingError) in try RecordingTarget(path: file) }
-        let testbed = try makeTestbed(seed: seed, recording: target)
-        var run: ScenarioRun?
-        let running = try start(on: testbed) { run = $0 }
-        _ = testbed.advance(within: Self.lengths.upperBound * 2) { run != nil }
+        return try run(on: makeTestbed(seed: seed, recording: target, isObserved: target != nil))
+    }
+
+    func run(on testbed: Testbed) throws(SettingError) -> ScenarioRun {
+        var (run, isOver): (ScenarioRun?, Bool) = (nil, false)
+        let running = try start(on: testbed) { (run, isOver) = ($0, true) }
+        _ = testbed.advance(within: Self.lengths.upperBound * 2) { isOver }
         testbed.endRecording()
+        testbed.cancelTimers()
         guard let run else { throw SettingError("the story does not end") }
         withExtendedLifetime(running) {}
         return run
@@ -144,10 +148,13 @@ extension Scenario {
     /// Checks everything that can be known before a run.
     package func check() throws(SettingError) { _ = try start(on: makeTestbed(seed: 1)) { _ in } }
 
-    func makeTestbed(seed: UInt64, recording: RecordingTarget? = nil) throws(SettingError) -> Testbed {
+    func makeTestbed(seed: UInt64, recording: RecordingTarget? = nil, isObserved: Bool = true) throws(SettingError)
+        -> Testbed
+    {
         if let shortage = Memory.shortage(of: leastMemory) { throw SettingError(shortage) }
         return try located { () throws(SettingError) in
-            try Testbed(simulation: shape, configuration: settings, seed: seed, recording: recording)
+            try Testbed(
+                simulation: shape, configuration: settings, seed: seed, recording: recording, isObserved: isObserved)
         }
     }
 

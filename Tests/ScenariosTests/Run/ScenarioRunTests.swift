@@ -2,9 +2,10 @@
 
 import FakeConsul
 import Foundation
-import Scenarios
 import TestSupport
 import Testing
+
+@testable import Scenarios
 
 struct ScenarioRunTests {
     private static func loss(errors limit: String) -> Scenario {
@@ -15,6 +16,23 @@ struct ScenarioRunTests {
             Expect("leader elected", within: .seconds(10))
             Expect("errors of orders < \(limit)")
         }
+    }
+
+    /// The timers that are left at the end kept 2 MB of each run of a hunt.
+    @Test func testbed_isFreed_afterARun() throws {
+        weak var testbed: Testbed?
+        do {
+            let scenario = try Scenario(named: "split-brain"), own = try scenario.makeTestbed(seed: 1)
+            testbed = own
+            expect(try scenario.run(on: own).holds)
+        }
+        expect(testbed == nil)
+    }
+
+    @Test func run_isTheSame_withoutLogsAndMetrics() throws {
+        let scenario = Self.loss(errors: "50%")
+        let runs = try [true, false].map { try scenario.run(on: scenario.makeTestbed(seed: 1, isObserved: $0)) }
+        expectEqual(runs[0].json, runs[1].json)
     }
 
     @Test func run_isTheSameForASeed() throws {

@@ -69,7 +69,8 @@ enum UUIDText {
     }
 
     private static func bytes(_ text: String, _ input: String, _ invalid: String) throws(FormatError) -> [UInt8] {
-        let digits = text.utf8.filter { $0 != UInt8(ascii: "-") }
+        var digits = Array(text.utf8)
+        digits.removeAll { $0 == UInt8(ascii: "-") }
         let hyphens = text.utf8.count - digits.count
         guard hyphens <= 4 else { throw FormatError("UUID should have maximum of 4 \"-\"; got \(hyphens)") }
         guard digits.count % 2 == 0 else { throw FormatError("\(input) (without hyphens) must be even length") }

@@ -40,7 +40,7 @@ extension IPAddress {
 
 extension IPAddress: CustomStringConvertible {
     package var description: String {
-        if let v4 { return [24, 16, 8, 0].map { String(v4 >> $0 & 0xff) }.joined(separator: ".") }
+        if let v4 { return "\(v4 >> 24).\(v4 >> 16 & 0xff).\(v4 >> 8 & 0xff).\(v4 & 0xff)" }
         let groups = [high, low].flatMap { word in [48, 32, 16, 0].map { UInt16(truncatingIfNeeded: word >> $0) } }
         guard let gap = Self.longestRunOfZeros(groups) else { return Self.text(groups[...]) }
         return Self.text(groups[..<gap.lowerBound]) + "::" + Self.text(groups[gap.upperBound...])

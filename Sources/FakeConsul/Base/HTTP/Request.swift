@@ -101,10 +101,12 @@ extension Request {
 }
 
 /// Identifies a received request until its response. Never reused by a process.
-struct RequestID: Hashable, Sendable {
+struct RequestID: QuicklyHashed, Sendable {
     /// The index of the request's connection in the shell. Negative for requests from other sources.
     let slot: Int32
     let serial: UInt64
+
+    var digest: UInt64 { UInt64(truncatingIfNeeded: slot) << 40 ^ serial }
 
     static let internalSlot: Int32 = -2
     static let dnsSlot: Int32 = -3

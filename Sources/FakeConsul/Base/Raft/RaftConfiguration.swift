@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: MIT
 
 /// Identifies a server among its peers. This is Consul's node ID.
-struct ServerID: Hashable, Comparable, Sendable, CustomStringConvertible {
+struct ServerID: QuicklyHashed, Comparable, Sendable, CustomStringConvertible {
     let name: String
-    init(_ name: String) { self.name = name }
+    /// Computed once, because every message and timer looks up its server.
+    let digest: UInt64
 
+    init(_ name: String) { (self.name, digest) = (name, FNV1a.hash(name)) }
+
+    static func == (a: ServerID, b: ServerID) -> Bool { a.digest == b.digest && a.name == b.name }
     static func < (a: ServerID, b: ServerID) -> Bool { a.name < b.name }
     var description: String { name }
 }
@@ -33,8 +37,10 @@ struct RaftConfiguration: Equatable, Sendable {
     var quorum: Int { servers.count { $0.suffrage == .voter } / 2 + 1 }
 
     func server(_ id: ServerID) -> RaftServer? { servers.first { $0.id == id } }
-    func contains(_ id: ServerID) -> Bool { server(id) != nil }
-    func hasVote(_ id: ServerID) -> Bool { server(id)?.suffrage == .voter }
+    func contains(_ id: ServerID) -> Bool { servers.indices.contains { servers[$0].id == id } }
+    func hasVote(_ id: ServerID) -> Bool {
+        servers.indices.contains { servers[$0].id == id && servers[$0].suffrage == .voter }
+    }
 }
 
 /// One change to a configuration. The cluster makes one change at a time (raft thesis §4.1).

@@ -84,7 +84,7 @@ public enum RaftRole: String, Hashable, Sendable {
 }
 
 /// A timer of a node. Setting one again replaces it.
-enum RaftTimer: Hashable, Sendable {
+enum RaftTimer: QuicklyHashed, Sendable {
     /// A follower checks whether it still hears from its leader. The timer is set again to a random time in
     /// [heartbeatTimeout, 2×) whenever it fires, not at each contact. The leader counts as dead if there was no contact
     /// for a heartbeat timeout when the timer fires. This takes one to three heartbeat timeouts.
@@ -99,6 +99,14 @@ enum RaftTimer: Hashable, Sendable {
     case heartbeat(to: ServerID)
     /// A leader sends the follower missing entries or the commit index.
     case replication(to: ServerID)
+
+    var digest: UInt64 {
+        switch self {
+        case .heartbeat(let follower): follower.digest
+        case .replication(let follower): ~follower.digest
+        case .heartbeatTimeout, .electionTimeout, .leaderLease, .leadershipTransfer: 0
+        }
+    }
 }
 
 struct VerificationID: Hashable, Sendable { let number: UInt64 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: MIT
 
-struct MachineID: Hashable, Comparable, Sendable, CustomStringConvertible {
+struct MachineID: QuicklyHashed, Comparable, Sendable, CustomStringConvertible {
     let number: Int
     init(_ number: Int) { self.number = number }
 
@@ -8,12 +8,15 @@ struct MachineID: Hashable, Comparable, Sendable, CustomStringConvertible {
     static let outside = MachineID(-1)
 
     static func < (a: MachineID, b: MachineID) -> Bool { a.number < b.number }
+    var digest: UInt64 { UInt64(truncatingIfNeeded: number) }
     var description: String { "m\(number)" }
 }
 
 /// One direction between two machines.
-struct LinkEnds: Hashable, Comparable, Sendable {
+struct LinkEnds: QuicklyHashed, Comparable, Sendable {
     let source, target: MachineID
+
+    var digest: UInt64 { source.digest << 32 ^ target.digest }
 
     static func < (a: LinkEnds, b: LinkEnds) -> Bool {
         a.source != b.source ? a.source < b.source : a.target < b.target
@@ -49,7 +52,7 @@ enum LinkOutcome: Equatable, Sendable {
 /// The network: a link for each direction between two machines.
 ///
 /// Cuts add up: if two partitions cut a link, it is up again after both are healed.
-struct Links: Sendable {
+final class Links {
     /// A change of the quality of some links, which lasts until it is undone.
     private struct Change: Sendable {
         let id: Int
@@ -74,12 +77,12 @@ struct Links: Sendable {
     }
 
     /// Changes the quality of some links, after the changes before it.
-    mutating func change(_ links: LinkSet, id: Int, _ apply: @escaping @Sendable (inout LinkQuality) -> Void) {
+    func change(_ links: LinkSet, id: Int, _ apply: @escaping @Sendable (inout LinkQuality) -> Void) {
         changes.append(Change(id: id, links: links, apply: apply))
         revision += 1
     }
 
-    mutating func undoChange(_ id: Int) {
+    func undoChange(_ id: Int) {
         changes.removeAll { $0.id == id }
         revision += 1
     }
@@ -160,12 +163,12 @@ struct Links: Sendable {
 
     func isCut(from source: MachineID, to target: MachineID) -> Bool { cuts.contains { $0.contains(source, target) } }
 
-    mutating func cut(_ links: LinkSet) { cuts.append(links) }
+    func cut(_ links: LinkSet) { cuts.append(links) }
 
     /// Undoes one `cut` of the same links.
-    mutating func heal(_ links: LinkSet) { if let index = cuts.firstIndex(of: links) { cuts.remove(at: index) } }
+    func heal(_ links: LinkSet) { if let index = cuts.firstIndex(of: links) { cuts.remove(at: index) } }
 
-    mutating func healAll() { cuts.removeAll() }
+    func healAll() { cuts.removeAll() }
 }
 
 /// A set of links, described by the machines at their ends, so that it stays small with thousands of machines. It never

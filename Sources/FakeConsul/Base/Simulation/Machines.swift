@@ -18,7 +18,7 @@ final class Machines {
 
     private(set) var now: Instant
     let startedAt: Instant
-    var links = Links()
+    let links = Links()
     var random: SeededRandom
     private var queue = EventQueue<Event>()
     /// The events that wait for frozen processes, in order.

@@ -44,7 +44,7 @@ package struct SeededRandom: Sendable {
     }
 
     /// The output step of splitmix64. It is one to one.
-    private static func mix(_ value: UInt64) -> UInt64 {
+    fileprivate static func mix(_ value: UInt64) -> UInt64 {
         var z = value
         z = (z ^ (z >> 30)) &* 0xbf58_476d_1ce4_e5b9
         z = (z ^ (z >> 27)) &* 0x94d0_49bb_1331_11eb
@@ -154,6 +154,21 @@ struct FNV1a: Sendable {
         var hash = FNV1a()
         hash.add(text.utf8)
         return hash.value
+    }
+}
+
+/// A key that is looked up for every request or message. Its digest is mixed once, which costs a fraction of `Hasher`.
+protocol QuicklyHashed: Hashable {
+    /// A number that is equal for equal keys, and seldom for others.
+    var digest: UInt64 { get }
+}
+
+extension QuicklyHashed {
+    func hash(into hasher: inout Hasher) { hasher.combine(digest) }
+
+    /// The requirement of `Hashable` that sets and dictionaries call. Without it, they would use `hash(into:)`.
+    func _rawHashValue(seed: Int) -> Int {
+        Int(truncatingIfNeeded: SeededRandom.mix(digest &+ UInt64(truncatingIfNeeded: seed)))
     }
 }
 

@@ -4,13 +4,14 @@
 ///
 /// The same seed and the same calls give the same hash. It covers the bytes of the lines, each with its line feed, so
 /// readers see exactly what was hashed. Times are nanoseconds since the start of the run, so its date has no influence.
-struct Trace: Sendable {
+struct Trace<Event: TraceEvent> {
     private let start: Instant
     private var fnv = FNV1a()
-    private var line = TraceLine()
-    /// The last lines, as a ring buffer. When it is full, the oldest line is at `recorded % capacity`.
-    private var ring: [[UInt8]] = []
+    /// The last events, as a ring buffer. When it is full, the oldest one is at `recorded % capacity`.
+    private var ring: [(at: Instant, event: Event)] = []
     private let capacity: Int
+    /// The time of the last event, and its digits. In a large cluster, thousands of events have the same time.
+    private var time: (at: Instant?, digits: [UInt8]) = (nil, [])
     private(set) var recorded = 0
 
     /// - Parameter keeping: The number of last lines to keep. Even with zero, there is a hash.
@@ -28,33 +29,36 @@ struct Trace: Sendable {
     /// Returns the last lines, or fewer if not enough are kept.
     func last(_ count: Int) -> [String] {
         (recorded - max(0, min(count, ring.count))..<recorded).map {
-            String(decoding: ring[$0 % capacity], as: UTF8.self)
+            var line = TraceLine()
+            line.number((ring[$0 % capacity].at - start).nanoseconds)
+            ring[$0 % capacity].event.write(to: &line)
+            return String(decoding: line.bytes, as: UTF8.self)
         }
     }
 
-    mutating func record(_ event: some TraceEvent, at now: Instant) {
-        line.clear()
-        line.number((now - start).nanoseconds)
+    mutating func record(_ event: Event, at now: Instant) {
+        if time.at != now {
+            time.at = now
+            time.digits.removeAll(keepingCapacity: true)
+            time.digits.append(decimal: Int(now.nanoseconds &- start.nanoseconds))
+        }
+        fnv.add(time.digits)
+        var line = TraceLine(continuing: fnv)
         event.write(to: &line)
-        line.bytes.withUnsafeBufferPointer { bytes in for byte in bytes { fnv.add(byte) } }
+        fnv = line.hash ?? fnv
         fnv.add(UInt8(ascii: "\n"))
-        keep()
+        if ring.count < capacity {
+            ring.append((now, event))
+        } else if capacity > 0 {
+            ring[recorded % capacity] = (now, event)
+        }
         recorded += 1
-    }
-
-    private mutating func keep() {
-        guard capacity > 0 else { return }
-        guard ring.count == capacity else { return ring.append(line.bytes) }
-        // Copy the bytes, because a shared buffer would have to be allocated again for the next line.
-        let slot = recorded % capacity
-        ring[slot].removeAll(keepingCapacity: true)
-        ring[slot].append(contentsOf: line.bytes)
     }
 }
 
 /// An event that the trace can record.
 ///
-/// It is a generic value, not a closure or a text, because writing it takes only a few stores into a reused buffer.
+/// It is a value, not a text, because most lines are only hashed and never read.
 protocol TraceEvent {
     /// Appends the words of the line after the time.
     func write(to line: inout TraceLine)
@@ -63,42 +67,50 @@ protocol TraceEvent {
 /// One line of the trace under construction: words separated by single spaces.
 struct TraceLine: Sendable {
     private(set) var bytes: [UInt8] = []
+    /// If it is set, the bytes go into this hash instead.
+    private(set) var hash: FNV1a?
+    private var isEmpty = true
 
-    mutating func clear() { bytes.removeAll(keepingCapacity: true) }
+    init() {}
+
+    /// Makes the rest of a line whose first word is in the hash.
+    init(continuing hash: FNV1a) { (self.hash, isEmpty) = (hash, false) }
 
     /// Appends a word that is known at compile time. It is not escaped.
     mutating func word(_ word: StaticString) {
         separate()
-        bytes.append(word)
+        word.withUTF8Buffer { put($0) }
     }
 
     /// Appends text from outside. Bytes that could split a line or a word are escaped as `\xNN`.
     mutating func text(_ text: some Sequence<UInt8>) {
         separate()
-        for byte in text { if byte > 0x20, byte != 0x5c, byte != 0x7f { bytes.append(byte) } else { escape(byte) } }
+        for byte in text { if byte > 0x20, byte != 0x5c, byte != 0x7f { put(byte) } else { escape(byte) } }
     }
 
     mutating func text(_ text: String) { self.text(text.utf8) }
 
     mutating func number(_ value: UInt64) {
         separate()
-        bytes.append(decimal: value)
+        withDigits(of: value) { put($0) }
     }
 
     mutating func number(_ value: Int64) {
         separate()
-        bytes.append(decimal: value.magnitude, isNegative: value < 0)
+        if value < 0 { put(UInt8(ascii: "-")) }
+        withDigits(of: value.magnitude) { put($0) }
     }
 
     mutating func number(_ value: Int) { number(Int64(value)) }
 
-    private mutating func separate() { if !bytes.isEmpty { bytes.append(UInt8(ascii: " ")) } }
+    private mutating func separate() { if isEmpty { isEmpty = false } else { put(UInt8(ascii: " ")) } }
 
-    private mutating func escape(_ byte: UInt8) {
-        let digits: StaticString = "0123456789abcdef"
-        bytes.append(contentsOf: [
-            UInt8(ascii: "\\"), UInt8(ascii: "x"), digits.utf8Start[Int(byte >> 4)], digits.utf8Start[Int(byte & 15)],
-        ])
+    private mutating func escape(_ byte: UInt8) { put(("\\x" + hexadecimal(byte, digits: 2)).utf8) }
+
+    private mutating func put(_ byte: UInt8) { put(CollectionOfOne(byte)) }
+
+    @inline(__always) private mutating func put(_ part: some Sequence<UInt8>) {
+        if hash == nil { bytes += part } else { hash?.add(part) }
     }
 }
 
@@ -113,15 +125,20 @@ extension [UInt8] {
     mutating func append(decimal magnitude: UInt64, isNegative: Bool = false) {
         if isNegative { append(UInt8(ascii: "-")) }
         if magnitude < 10 { return append(0x30 + UInt8(truncatingIfNeeded: magnitude)) }
-        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 20) { digits in
-            var start = 20
-            var rest = magnitude
-            repeat {
-                start -= 1
-                digits[start] = 0x30 + UInt8(truncatingIfNeeded: rest % 10)
-                rest /= 10
-            } while rest > 0
-            append(contentsOf: UnsafeBufferPointer(rebasing: digits[start...]))
-        }
+        withDigits(of: magnitude) { append(contentsOf: $0) }
+    }
+}
+
+/// Passes the decimal digits of a number to a closure, without creating a `String`.
+@inline(__always) private func withDigits(of number: UInt64, _ use: (UnsafeBufferPointer<UInt8>) -> Void) {
+    withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 20) { digits in
+        var start = 20
+        var rest = number
+        repeat {
+            start -= 1
+            digits[start] = 0x30 + UInt8(truncatingIfNeeded: rest % 10)
+            rest /= 10
+        } while rest > 0
+        use(UnsafeBufferPointer(rebasing: digits[start...]))
     }
 }

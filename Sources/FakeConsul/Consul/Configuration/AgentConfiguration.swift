@@ -7,6 +7,8 @@
 package struct AgentConfiguration: Sendable, ConfigurationPart {
     /// `-dev`: one server, in memory, with short timings.
     var isDevMode = false
+    /// False in a run whose logs and metrics nobody can read. The agent then keeps none.
+    var isObserved = true
     var identity = Identity()
     var server = ServerMode()
     var addresses = Addresses()

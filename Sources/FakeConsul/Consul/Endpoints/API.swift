@@ -55,7 +55,7 @@ struct API {
             pretty: asksPretty || agent.requests.answersPrettily,
             omitsNewline: !asksPretty && agent.identity.release.has(.noDevNewline),
             gzip: request.headers[.acceptEncoding].map(AcceptEncoding.acceptsGzip) ?? false)
-        var caller = Caller(
+        let caller = Caller(
             id: id, agent: agent, form: form, path: request.rawPath, query: request.rawQuery,
             client: Caller.Client(
                 method: request.method, address: request.remoteAddress,

@@ -148,7 +148,7 @@ struct GossipPool: Sendable {
     var nextDeadline: Instant? { queue.next }
 
     mutating func takeNews() -> [News] {
-        defer { news.removeAll() }
+        defer { news.removeAll(keepingCapacity: !news.isEmpty) }
         return news
     }
 

@@ -24,6 +24,8 @@ struct Metrics {
     /// Events for statsd and similar servers, until the shell takes them.
     private var events: [MetricsEvent] = []
     private var keepsEvents = false
+    /// See `AgentConfiguration.isObserved`.
+    private var isObserved = true
     /// The maximum number of buffered events. If the shell does not take them in time, further events are lost.
     private static let maxBufferedEvents = 16_384
 
@@ -37,6 +39,7 @@ struct Metrics {
     mutating func adopt(_ configuration: AgentConfiguration) {
         filter = MetricsFilter(configuration.telemetry, missing: configuration.missingMetrics)
         keepsEvents = configuration.telemetry.sendsMetrics
+        isObserved = configuration.isObserved
         for series in all { series.isAllowed = filter.allows(series.key.name) }
     }
 
@@ -57,12 +60,12 @@ struct Metrics {
     // MARK: Counting
 
     mutating func count(_ event: Metric.Event, by value: Double = 1, at now: Instant) {
-        add(value, to: series(event.metric, at: now), at: now)
+        if isObserved { add(value, to: series(event, at: now), at: now) }
     }
 
     /// - Parameter values: The word for the star in the name, if there is one, and then the values of the labels.
     mutating func count(_ event: Metric.Event, _ values: [String], by value: Double = 1, at now: Instant) {
-        guard let series = series(MetricsKey(event, values), at: now) else { return }
+        guard isObserved, let series = series(MetricsKey(event, values), at: now) else { return }
         add(value, to: series, at: now)
     }
 
@@ -70,7 +73,7 @@ struct Metrics {
 
     /// Counts members that have joined, now or in the past.
     mutating func joined(_ network: String, times: Int = 1, at time: Instant) {
-        guard times > 0 else { return }
+        guard isObserved, times > 0 else { return }
         for (event, status) in [(Metric.Event.serfMember, "join"), (.memberlistMessage, "alive")] {
             guard let series = series(MetricsKey(event, [status, network]), at: time), series.isAllowed else {
                 continue
@@ -85,15 +88,15 @@ struct Metrics {
 
     /// Records the milliseconds since `start`: the virtual time, and the time that the work takes a real agent.
     mutating func measure(_ event: Metric.Event, since start: Instant, at now: Instant) {
-        let metric = event.metric
-        let series = series(metric, at: now)
-        if series.isAllowed { add(milliseconds(since: start, at: now, work: metric.work), to: series, at: now) }
+        guard isObserved else { return }
+        let series = series(event, at: now)
+        if series.isAllowed { add(milliseconds(since: start, at: now, work: series.work), to: series, at: now) }
     }
 
     /// - Parameter work: the milliseconds of work, if they differ from those of the metric.
     mutating func measure(_ key: MetricsKey, since start: Instant, work: Double? = nil, at now: Instant) {
-        guard let series = series(key, at: now), series.isAllowed else { return }
-        add(milliseconds(since: start, at: now, work: work ?? key.metric.work), to: series, at: now)
+        guard isObserved, let series = series(key, at: now), series.isAllowed else { return }
+        add(milliseconds(since: start, at: now, work: work ?? series.work), to: series, at: now)
     }
 
     /// Raises the series of periodic work to the count that it has at a certain time, now or a little earlier.
@@ -122,6 +125,11 @@ struct Metrics {
     // MARK: Series
 
     var all: [MetricsSeries] { plain.compactMap { $0 } + labelled.values }
+
+    /// Leaves the `Metric` alone if it can: all threads share it, so its reference count is slow.
+    private mutating func series(_ event: Metric.Event, at now: Instant) -> MetricsSeries {
+        plain[event.rawValue] ?? series(event.metric, at: now)
+    }
 
     private mutating func series(_ metric: Metric, at now: Instant) -> MetricsSeries {
         if let known = plain[metric.slot] { return known }

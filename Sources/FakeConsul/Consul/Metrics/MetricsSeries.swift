@@ -9,6 +9,9 @@ final class MetricsSeries {
     static let windowCapacity = 256
 
     let key: MetricsKey
+    /// The same as in the key's metric.
+    let work: Double
+    private let isSummary: Bool
     var isAllowed: Bool
     private(set) var count = 0
     private(set) var sum = 0.0
@@ -21,6 +24,7 @@ final class MetricsSeries {
 
     init(_ key: MetricsKey, isAllowed: Bool, at now: Instant) {
         self.key = key
+        (work, isSummary) = (key.metric.work, key.metric.kind == .summary)
         self.isAllowed = isAllowed
         updated = now
     }
@@ -37,7 +41,7 @@ final class MetricsSeries {
         count += times
         sum += value * Double(times)
         updated = now
-        guard key.metric.kind == .summary else { return }
+        guard isSummary else { return }
         if window.count < Self.windowCapacity { window.append((now, value)) } else { window[next] = (now, value) }
         next = (next + 1) % Self.windowCapacity
     }
@@ -53,12 +57,12 @@ final class MetricsSeries {
     }
 }
 
-struct MetricsKey: Hashable, Sendable {
+struct MetricsKey: QuicklyHashed, Sendable {
     let metric: Metric
     /// The word for the star in the metric's name, if there is one, and then the values of the labels.
     let values: [String]
     /// Computed once, because the key of a route is looked up with every request.
-    private let digest: UInt64
+    let digest: UInt64
 
     init(_ metric: Metric, _ values: [String] = []) {
         self.metric = metric
@@ -71,7 +75,6 @@ struct MetricsKey: Hashable, Sendable {
     init(_ event: Metric.Event, _ values: [String] = []) { self.init(event.metric, values) }
 
     static func == (a: MetricsKey, b: MetricsKey) -> Bool { a.metric === b.metric && a.values == b.values }
-    func hash(into hasher: inout Hasher) { hasher.combine(digest) }
     var name: String { hasWord ? metric.named(values.first ?? "") : metric.name }
     var names: [String] { metric.emitted(as: name) }
     var labelValues: ArraySlice<String> { hasWord ? values.dropFirst() : values[...] }

@@ -18,7 +18,7 @@ struct RecordTable<Record: Keyed> {
 
     var count: Int { records.count }
 
-    var all: [Record] { records.map(\.value.value) }
+    var all: [Record] { records.map { $0.value.value } }
 
     subscript(key: KVKey) -> Record? { records[key]?.value }
 
@@ -26,10 +26,10 @@ struct RecordTable<Record: Keyed> {
 
     func watchedPrefix(of prefix: KVKey) -> KVKey { records.watchedPrefix(of: prefix) }
 
-    func all(withPrefix prefix: KVKey) -> [Record] { records.entries(withPrefix: prefix).map(\.value.value) }
+    func all(withPrefix prefix: KVKey) -> [Record] { records.entries(withPrefix: prefix).map { $0.value.value } }
 
     func all(withOtherPrefix prefix: KVKey) -> [Record] {
-        recordsByOtherKey.entries(withPrefix: prefix).map(\.value.value)
+        recordsByOtherKey.entries(withPrefix: prefix).map { $0.value.value }
     }
 
     /// Raises the index of the last change. It can be higher than those of all remaining records.

@@ -53,25 +53,36 @@
     }
 
     /// The state after an entry, for servers that apply the entry later.
-    struct Step {
-        let tables: StateSnapshot
+    final class Step {
+        /// A copy of all tables costs more than a write to the KV store, which changes only one.
+        enum Tables {
+            case kv(KVTable)
+            indirect case all(StateSnapshot)
+        }
+
+        let tables: Tables
         let release: ConsulRelease
         let touched: [WatchKey]
         let result: CommandResult
-    }
 
-    /// Applies an entry, and returns the outcome for others.
-    func step(applying command: Command, index: UInt64, at time: Instant) -> Step {
-        let known = touched.count
-        let result = apply(command, index: index, at: time)
-        return Step(tables: tables, release: release, touched: Array(touched[known...]), result: result)
+        /// Applies an entry to a store, and keeps the outcome.
+        init(applying command: Command, index: UInt64, at time: Instant, to store: StateStore) {
+            let known = store.touched.count
+            result = store.apply(command, index: index, at: time)
+            tables = if case .kv = command { .kv(store.kv) } else { .all(store.tables) }
+            (release, touched) = (store.release, Array(store.touched[known...]))
+        }
     }
 
     /// Takes over the state of another store, which was equal before the entry. From then on, they share memory.
-    func adopt(_ step: Step) -> CommandResult {
-        tables = step.tables
+    func adopt(_ step: Step, index: UInt64, at time: Instant) -> CommandResult {
         step.touched.forEach(touch)
-        authorizers.forgetAll()
+        switch step.tables {
+        case .kv(let kv): (tables.kv, tables.appliedIndex, tables.entryTime) = (kv, index, time)
+        case .all(let all):
+            tables = all
+            authorizers.forgetAll()
+        }
         return step.result
     }
 

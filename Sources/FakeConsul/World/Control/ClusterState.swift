@@ -192,10 +192,10 @@ public struct TraceState: Hashable, Sendable, JSONConvertible, JSONWritable {
     /// The latest events, oldest first.
     public var lines: [String]
 
-    init(_ trace: Trace, last count: Int) {
+    init(_ trace: Trace<Observation>, last count: Int) {
         hash = trace.hash
         recorded = trace.recorded
-        lines = trace.lines.suffix(count)
+        lines = trace.last(count)
     }
 
     var document: JSONValue { .object(merging: ["hash": hash, "recorded": recorded, "lines": lines]) }

@@ -53,11 +53,11 @@ final class RaftSimulation {
     let preVotes: [PreVote]
     var servers: [Server] = []
     var queue = EventQueue<Event>()
-    var links = Links()
+    let links = Links()
     var now = Instant(nanoseconds: 0)
     var random: SeededRandom
     var linkRandom: SeededRandom
-    var trace: Trace
+    var trace: Trace<Note>
     var partitions: [LinkSet] = []
     var violation: (checker: String, text: String)?
     var handledEvents = 0

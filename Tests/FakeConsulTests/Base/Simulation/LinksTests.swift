@@ -18,7 +18,7 @@ struct LinksTests {
     }
 
     @Test mutating func link_hasItsOwnQuality() {
-        var links = Links()
+        let links = Links()
         links.change(.oneWay(from: [a], to: [b]), id: 1) { $0.latency = .milliseconds(5) }
         links.change(.oneWay(from: [a], to: [b, c]), id: 2) { $0.jitter += .milliseconds(3) }
         for _ in 0..<50 {
@@ -44,7 +44,7 @@ struct LinksTests {
     }
 
     @Test mutating func deadMachine_refuses_andFrozenMachineIsSilent() {
-        var links = Links()
+        let links = Links()
         links[b] = .dead
         expectEqual(links.outcome(from: a, to: b, using: &random), .refused)
         links[b] = .frozen
@@ -56,14 +56,14 @@ struct LinksTests {
     }
 
     @Test mutating func refusal_isLost_whenItsWayBackIsCut() {
-        var links = Links()
+        let links = Links()
         links[b] = .dead
         links.cut(.oneWay(from: [b], to: [a]))
         expectEqual(links.outcome(from: a, to: b, using: &random), .lost)
     }
 
     @Test mutating func cut_isOneWay_whenThePartitionIs() {
-        var links = Links()
+        let links = Links()
         links.cut(.oneWay(from: [a], to: [b]))
         expectEqual(links.outcome(from: a, to: b, using: &random), .lost)
         expect(links.outcome(from: b, to: a, using: &random) != .lost)
@@ -71,7 +71,7 @@ struct LinksTests {
     }
 
     @Test mutating func heal_leavesWhatAnotherPartitionCut() {
-        var links = Links()
+        let links = Links()
         let lonely = LinkSet.isolating(a, from: [a, b, c])
         let split = LinkSet.groups([[a, b], [c]])
         links.cut(lonely)

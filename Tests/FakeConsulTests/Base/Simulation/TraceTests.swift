@@ -19,8 +19,8 @@ struct TraceTests {
 
     private let start = Instant(nanoseconds: 1_000)
 
-    private func trace(keeping: Int, terms: ClosedRange<UInt64>) -> Trace {
-        var trace = Trace(start: start, keeping: keeping)
+    private func trace(keeping: Int, terms: ClosedRange<UInt64>) -> Trace<Elected> {
+        var trace = Trace<Elected>(start: start, keeping: keeping)
         for term in terms { trace.record(Elected(server: "s1", term: term), at: start + .nanoseconds(Int64(term))) }
         return trace
     }
@@ -43,7 +43,7 @@ struct TraceTests {
     }
 
     @Test func hash_differs_whenTheOrderDoes() {
-        var trace = Trace(start: start, keeping: 0)
+        var trace = Trace<Elected>(start: start, keeping: 0)
         for term: UInt64 in [2, 1] {
             trace.record(Elected(server: "s1", term: term), at: start + .nanoseconds(Int64(term)))
         }

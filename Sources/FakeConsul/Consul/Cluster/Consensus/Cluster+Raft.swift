@@ -7,7 +7,7 @@ extension Cluster {
         guard let server = agent.server else { return }
         server.raft.now = now
         fact(&server.raft)
-        carryOut(server.raft.effects.takeAll(), of: agent, server)
+        carryOutEffects(of: agent, server)
     }
 
     /// Puts a command in the leader's log. `proceed` gets its result when the leader has applied it, or an error.
@@ -44,7 +44,7 @@ extension Cluster {
             do throws(RaftError) { server.verifications[try server.raft.verifyLeader()] = proceed } catch {
                 return proceed(.failure(.internal(error.message)))
             }
-            carryOut(server.raft.effects.takeAll(), of: leader, server)
+            carryOutEffects(of: leader, server)
         }
     }
 
@@ -56,7 +56,17 @@ extension Cluster {
             server.raft.now = now
             do throws(RaftError) { try server.raft.transferLeadership(to: target) } catch { return proceed(error) }
             server.transfers.append(proceed)
-            carryOut(server.raft.effects.takeAll(), of: leader, server)
+            carryOutEffects(of: leader, server)
+        }
+    }
+
+    private func carryOutEffects(of agent: Agent, _ server: Server) {
+        var effects = server.raft.effects.takeAll()
+        carryOut(effects, of: agent, server)
+        // The node gets the array's memory back.
+        effects.removeAll(keepingCapacity: true)
+        if effects.capacity > server.raft.effects.capacity, server.raft.effects.isEmpty {
+            server.raft.effects = effects
         }
     }
 
@@ -110,18 +120,21 @@ extension Cluster {
     // MARK: Timers
 
     private func setTimer(_ timer: RaftTimer, at deadline: Instant, of agent: Agent, _ server: Server) {
-        if let event = server.timers[timer] { machines.cancel(event) }
-        server.timers[timer] = machines.schedule(at: deadline, on: agent.machine) { [unowned self] in
+        let event = machines.schedule(at: deadline, on: agent.machine) { [unowned self] in
             raftTimerFired(timer, of: agent)
         }
+        if let old = server.timers.updateValue(event, forKey: timer) { machines.cancel(old) }
     }
 
     private func raftTimerFired(_ timer: RaftTimer, of agent: Agent) {
         guard let server = agent.server else { return }
         server.timers[timer] = nil
-        let fire = { [unowned self] in tell(agent) { $0.timerFired(timer) } }
-        guard case .heartbeat(let follower) = timer else { return onMainThread(of: server, fire) }
-        if !rest(agent, with: follower) { fire() }
+        if case .heartbeat(let follower) = timer {
+            if rest(agent, with: follower) { return }
+        } else if server.disk.isWriting {
+            return onMainThread(of: server) { [unowned self] in tell(agent) { $0.timerFired(timer) } }
+        }
+        tell(agent) { $0.timerFired(timer) }
     }
 
     // MARK: Entries
@@ -146,27 +159,26 @@ extension Cluster {
             if case .configuration = entry.kind, server.isLeader { countPeers(of: server) }
             server.lastApplied = index
             note(.applied(agent: agent.number, index: index, term: entry.term))
-            if let proceed = server.proposals.removeValue(forKey: index) { tell.append { proceed(.success(result)) } }
+            guard let proceed = server.proposals.removeValue(forKey: index) else { continue }
+            tell.append { [result] in proceed(.success(result)) }
         }
     }
 
     /// Applies an entry to a server's state. Equal logs give equal states, so the first server of a Raft group computes
     /// the new state, and the others take it over.
     private func apply(_ command: Command, of entry: LogEntry<Command>, _ server: Server) -> CommandResult {
-        let (store, index, group) = (server.store, entry.index, server.raft.membership.latest)
-        guard store.isOriginal, group.servers.count > 1 else {
-            return store.apply(command, index: index, at: entry.proposedAt)
+        let (store, index, time, group) = (server.store, entry.index, entry.proposedAt, server.raft.membership.latest)
+        guard store.isOriginal, group.servers.count > 1 else { return store.apply(command, index: index, at: time) }
+        if let known = applied.step(at: index, term: entry.term, in: group), known.release == store.release {
+            return store.adopt(known, index: index, at: time)
         }
-        let known = applied.last { $0.index == index && $0.term == entry.term && group.contains($0.server) }
-        if let known, known.step.release == store.release { return store.adopt(known.step) }
-        let step = store.step(applying: command, index: index, at: entry.proposedAt)
-        if applied.count == Self.keptSteps { applied.removeFirst() }
-        applied.append((server.id, index, entry.term, step))
+        // A kept state makes the next write copy what it changes. In a burst, only the last ones would be of use.
+        let isInBurst = server.raft.log.lastIndex - index >= AppliedSteps.capacity
+        if isInBurst { return store.apply(command, index: index, at: time) }
+        let step = StateStore.Step(applying: command, index: index, at: time, to: store)
+        applied.add((server.id, index, entry.term, step))
         return step.result
     }
-
-    /// The number of entries by which a follower can be late and still take over the leader's state.
-    private static let keptSteps = 16
 
     private func fail(
         _ range: ClosedRange<LogIndex>, with error: RaftError, on server: Server, _ tell: inout [() -> Void]

@@ -12,6 +12,7 @@ extension Cluster {
     }
 
     func logRole(_ role: RaftRole, term: Term, of agent: Agent, _ server: Server) {
+        guard agent.configuration.isObserved else { return }
         let node = "Node at \(agent.identity.serverAddress) [\(role.name)]"
         switch role {
         case .follower:
@@ -100,6 +101,7 @@ extension Cluster {
     }
 
     func count(_ command: Command, index: LogIndex, on agent: Agent, _ server: Server) {
+        guard agent.configuration.isObserved else { return }
         agent.metrics.measure(.raftFSMApply, since: now, at: now)
         if !server.isLeader {
             agent.metrics.measure(.raftAppendEntriesStore, since: now - agent.faults.diskLatency, at: now)

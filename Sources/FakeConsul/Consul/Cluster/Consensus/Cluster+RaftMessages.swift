@@ -18,15 +18,15 @@ extension Cluster {
                 tell(agent) { $0.sendFailed(message, to: id, reason: words) }
             }
         case .delivered(let delay):
-            // The state goes along with the message.
-            var snapshot: StateSnapshot?
-            if case .installSnapshot = message { snapshot = server.snapshotState }
+            // The state goes along with the message. An optional one would make every message as large as a state.
+            let snapshot: [StateSnapshot] =
+                if case .installSnapshot = message, let state = server.snapshotState { [state] } else { [] }
             let (source, incarnation) = (server.id, target.incarnation)
             let take = { [unowned self] in
                 guard target.incarnation == incarnation, let receiver = target.server else { return }
-                if let snapshot { receiver.incoming = snapshot }
+                for state in snapshot { receiver.incoming = state }
                 tell(target) { $0.receive(message, from: source) }
-                receiver.incoming = nil
+                if receiver.incoming != nil { receiver.incoming = nil }
             }
             let arrived =
                 target.faults.diskLatency == .zero

@@ -182,6 +182,12 @@ extension Cluster {
     private func deliverGossip() {
         for datacenter in gossip.datacenters {
             for news in gossip.takeLANNews(of: datacenter) {
+                // Most news of a large pool is about a client agent, for one that nobody follows. It has no effect.
+                if !agents[news.observer].isFollowed, !agents[news.subject].identity.isServer, !requests.meetsProcesses
+                {
+                    noteInTrace(.saw(agent: news.observer, member: news.subject, news.status))
+                    continue
+                }
                 let (subject, observer) = (agents[news.subject], agents[news.observer])
                 if observer.isFollowed { countMember(subject, seenBy: observer, as: news.status, network: "lan") }
                 updateServers(of: observer, after: subject, became: news.status)

@@ -25,6 +25,7 @@ extension Cluster {
 
     /// Logs a member's new status as serf does, and what a server's status means for the agent.
     func noteMember(_ subject: Agent, seenBy observer: Agent, as status: Member.Status, wan: Bool = false) {
+        guard observer.configuration.isObserved else { return }
         let event: String
         switch status {
         case .alive: event = "Join"
@@ -104,6 +105,7 @@ extension Cluster {
 
     /// Counts a new status of a member, as another member of the gossip pool sees it.
     func countMember(_ subject: Agent, seenBy observer: Agent, as status: Member.Status, network: String) {
+        guard observer.configuration.isObserved else { return }
         // An agent's own start is counted when its process starts.
         if subject === observer { return }
         let isLAN = network == "lan"

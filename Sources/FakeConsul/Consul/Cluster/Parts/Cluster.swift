@@ -7,6 +7,9 @@
 final class Cluster {
     /// The time, the network between the agents, and what is scheduled to happen.
     let machines: Machines
+    /// The links between machines, and the state of each machine's process. Changed by `Control`, `Instances` and
+    /// `Processes`, which then call `topologyChanged` for agents.
+    let links: Links
     /// Work for the shell, in order. The shell takes it after each fact. Changed by all.
     var effects: [Effect] = []
     /// Changed by all: each use has its own stream.
@@ -19,7 +22,7 @@ final class Cluster {
     /// Agent numbers by Raft server ID. Changed by `Processes`.
     var agentsByServerID: [ServerID: Int] = [:]
     /// The states after the latest entries, for the servers that apply them later. Changed by `Consensus`.
-    var applied: [(server: ServerID, index: LogIndex, term: Term, step: StateStore.Step)] = []
+    var applied = AppliedSteps()
     /// The gossip pools, which decide how agents see each other. Changed by `Members` and `Shared`, and for the
     /// clocks of events and the coordinates by `AgentWork` and `Leading`.
     var gossip: GossipPools
@@ -40,7 +43,7 @@ final class Cluster {
     var requests = RequestBook()
     /// The blocking queries. Changed by `Requests`. `AgentWork`, `Certificates`, `Consensus` and `Processes` note what
     /// has changed.
-    var parked = ParkedQueries()
+    let parked = ParkedQueries()
 
     // MARK: Faults
 
@@ -65,7 +68,7 @@ final class Cluster {
     var showsDisks = false
     /// Called with every observation, for example to check invariants. Changed by `World`.
     var observer: ((Observation) -> Void)?
-    private(set) var trace: Trace
+    private(set) var trace: Trace<Observation>
 
     private static let traceLength = 10_000
 
@@ -79,17 +82,11 @@ final class Cluster {
         simulationToken = tokens.uuid()
         gossip = GossipPools(random: random.fork("gossip"))
         machines = Machines(startingAt: now, random: random.fork("links"))
+        links = machines.links
         rpc = RPCNetwork(on: machines)
     }
 
     var now: Instant { machines.now }
-
-    /// The links between machines, and the state of each machine's process. Changed by `Control`, `Instances` and
-    /// `Processes`, which then call `topologyChanged` for agents.
-    var links: Links {
-        get { machines.links }
-        _modify { yield &machines.links }
-    }
 
     /// Returns true if an agent runs, and an exchange with another one gets through.
     func isHeard(_ target: Agent, by agent: Agent) -> Bool {
@@ -110,9 +107,11 @@ final class Cluster {
 
     /// Adds an observation to the trace and passes it to the observer.
     func note(_ observation: Observation) {
-        trace.record(observation, at: now)
+        noteInTrace(observation)
         observer?(observation)
     }
+
+    func noteInTrace(_ observation: Observation) { trace.record(observation, at: now) }
 }
 
 /// The reactions to news from Raft nodes. `Consensus` calls these closures, because the parts that react build on it.

@@ -89,6 +89,26 @@ final class Server {
     func lastContact(at now: Instant) -> Duration { isLeader ? .zero : raft.silence(at: now) ?? .zero }
 }
 
+/// The states after the latest entries, from the servers that applied them first.
+struct AppliedSteps {
+    typealias Entry = (server: ServerID, index: LogIndex, term: Term, step: StateStore.Step)
+
+    /// The number of entries by which a follower can be late and still take over the leader's state.
+    static let capacity = 16
+    private var entries: [Entry] = []
+
+    func step(at index: LogIndex, term: Term, in group: RaftConfiguration) -> StateStore.Step? {
+        entries.indices.last {
+            entries[$0].index == index && entries[$0].term == term && group.contains(entries[$0].server)
+        }.map { entries[$0].step }
+    }
+
+    mutating func add(_ entry: Entry) {
+        if entries.count == Self.capacity { entries.removeFirst() }
+        entries.append(entry)
+    }
+}
+
 /// Committed entries that a lagging server has not applied yet.
 struct Backlog {
     /// The commits: the last index of each, and its time. Both ascend.
@@ -141,14 +161,14 @@ extension Cluster {
     /// Updates a server's usage numbers if they are due. This only copies the tables, which share their storage. They
     /// are counted when metrics are requested.
     func takeUsage(of agent: Agent) {
-        guard let server = agent.server else { return }
-        server.usage.catchUp(to: now) { [unowned self] in
+        guard agent.configuration.isObserved, let server = agent.server else { return }
+        server.usage.catchUp(to: now) {
             let datacenter = agent.identity.datacenter
             let alive = agents.filter {
                 $0.identity.datacenter == datacenter && memberStatus(of: $0, seenBy: agent) == .alive
             }
             // The closure below must not keep the agents, which keep the server.
-            let servers = alive.count(where: \.identity.isServer), clients = alive.count - servers
+            let servers = alive.count { $0.identity.isServer }, clients = alive.count - servers
             let (catalog, entries) = (server.store.catalog, server.store.configEntries)
             let (keys, peerings) = (server.store.kv.pairs.count, server.store.peerings.all.count)
             let release = server.store.release

@@ -4,7 +4,6 @@
 extension Cluster {
     /// Starts an operation. The response comes as an effect, now or later.
     func submit(_ operation: Operation, from caller: Caller) {
-        var caller = caller
         do throws(ConsulError) {
             switch operation {
             case .reply(let reply): respond(with: reply, to: caller)
@@ -36,8 +35,8 @@ extension Cluster {
         }
         if !caller.agent.configuration.agent.useStreamingBackend { read.streamsWhenBlocking = false }
         var replyTarget = ReplyTarget(caller: caller, stampsErrors: read.stampsErrors, rewords: read.rewords)
-        if read.transport == .grpc { replyTarget.grpcRead = (read, tries: 1) }
-        if read.fallsBackToStale && read.options.consistency != .stale { replyTarget.fallback = read.stale }
+        if read.transport == .grpc { replyTarget.grpcRead = (.read(copy read), tries: 1) }
+        if read.fallsBackToStale && read.options.consistency != .stale { replyTarget.fallback = .read(read.stale) }
         if let type = read.cacheType, let known = caller.agent.cache.agedReply(to: read, by: caller, at: now) {
             countCached(type, isHit: true, at: caller.agent)
             return finish(.success(known), for: replyTarget)
@@ -121,7 +120,7 @@ extension Cluster {
         if case .failure(let error) = outcome, error.isNoLeader, let fallback = replyTarget.fallback {
             var last = replyTarget
             last.fallback = nil
-            return dispatch(.read(fallback), at: caller.agent, for: last)
+            return dispatch(fallback, at: caller.agent, for: last)
         }
         switch outcome {
         case .success(let reply):

@@ -166,7 +166,7 @@ extension Cluster {
         replyTarget.grpcRead = (read, tries + 1)
         let pause = random.retries.duration(upTo: .seconds(min(1 << (tries - 1), 5)))
         let agent = replyTarget.caller.agent
-        keep(ForwardedRequest(.read(read), at: agent, for: awaited(replyTarget), now: now + pause), for: pause)
+        keep(ForwardedRequest(read, at: agent, for: awaited(replyTarget), now: now + pause), for: pause)
         return true
     }
 

@@ -52,6 +52,7 @@ extension Cluster {
     }
 
     func logRefusal(_ error: ConsulError, _ caller: Caller) {
+        guard caller.agent.configuration.isObserved else { return }
         guard let client = caller.client else { return }
         let reason = AgentLog.Line.Value(name: "error", text: error.message)
         log(.error, line("Request error", of: caller, client, reason), of: caller.agent)

@@ -7,9 +7,9 @@ extension SortedTree {
     /// Copies of the map share nodes. Before you change one, make sure that it has no other owner.
     final class Node {
         /// The maximum number of keys in a leaf, or of children in an inner node.
-        static var capacity: Int { 64 }
+        static var capacity: Int { 32 }
         /// A node with fewer is merged with a neighbour that has room.
-        static var minimum: Int { 16 }
+        static var minimum: Int { 8 }
 
         var keys: [Key] = []
         var values: [Value] = []

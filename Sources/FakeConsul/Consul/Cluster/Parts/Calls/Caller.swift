@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: MIT
 
 /// The client or agent that made a call, with its request and the form that the answer must have.
-struct Caller {
+///
+/// This is a class because every stage of a request keeps it.
+final class Caller {
     let id: RequestID
     let agent: Agent
     let form: ResponseForm
@@ -18,6 +20,14 @@ struct Caller {
     var catalogCall: String?
     /// The value of `X-Consul-KV-Warning`; nil for none.
     var keyWarning: String?
+
+    init(
+        id: RequestID, agent: Agent, form: ResponseForm, path: String, query: String, client: Client?,
+        startedAt: Instant, metric: MetricsKey
+    ) {
+        (self.id, self.agent, self.form, self.path, self.query) = (id, agent, form, path, query)
+        (self.client, self.startedAt, self.metric) = (client, startedAt, metric)
+    }
 
     struct Client {
         let method: HTTPMethod
@@ -61,9 +71,9 @@ struct ReplyTarget {
     /// Changes errors before the client gets them (`Read.rewords`).
     var rewords: ((ConsulError) -> ConsulError)?
     /// The read to try if there is no leader (`Read.fallsBackToStale`).
-    var fallback: Read?
+    var fallback: Operation?
     /// A read over gRPC, which is retried after errors, and the number of tries so far.
-    var grpcRead: (read: Read, tries: Int)?
+    var grpcRead: (read: Operation, tries: Int)?
 }
 
 extension Caller {

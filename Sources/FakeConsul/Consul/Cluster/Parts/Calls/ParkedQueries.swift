@@ -3,7 +3,7 @@
 /// All parked queries, indexed by watch key, question and caller.
 ///
 /// A changed key finds its queries with a lookup, not with a scan of all parked queries.
-struct ParkedQueries {
+final class ParkedQueries {
     private var queries: [ParkedQuery.ID: ParkedQuery] = [:]
     private var byQuestion: [ParkedQuery.Question: ParkedQuery.ID] = [:]
     private var byMember: [RequestID: ParkedQuery.ID] = [:]
@@ -26,22 +26,24 @@ struct ParkedQueries {
     }
 
     /// Notes that an agent's own state has changed, so that calls that block on it wake.
-    mutating func touch(_ key: WatchKey) { touched.append(key) }
+    func touch(_ key: WatchKey) { touched.append(key) }
 
-    mutating func changed(server: Int) { if !changedServers.contains(server) { changedServers.append(server) } }
+    func changed(server: Int) { if !changedServers.contains(server) { changedServers.append(server) } }
 
     var hasChanges: Bool { !touched.isEmpty || !changedServers.isEmpty }
 
-    mutating func takeTouched() -> [WatchKey] { touched.takeAll() }
+    func takeTouched() -> [WatchKey] { touched.takeAll() }
 
-    mutating func takeChangedServers() -> [Int] { changedServers.takeAll().sorted() }
+    func takeChangedServers() -> [Int] {
+        changedServers.count == 1 ? changedServers.takeAll() : changedServers.takeAll().sorted()
+    }
 
     subscript(_ id: ParkedQuery.ID) -> ParkedQuery? { queries[id] }
 
     func query(of member: RequestID) -> ParkedQuery? { byMember[member].flatMap { queries[$0] } }
 
     /// Returns the query that asks this question, or parks a new one.
-    mutating func query(
+    func query(
         asking question: ParkedQuery.Question, _ source: ParkedQuery.Source,
         permissions: QueryPermissions = QueryPermissions(), foundNothing: Bool = false,
         watching keys: @autoclosure () -> [WatchKey]
@@ -56,19 +58,19 @@ struct ParkedQueries {
         return query
     }
 
-    mutating func join(_ query: ParkedQuery, replyTarget: ReplyTarget, deadline: EventID) {
+    func join(_ query: ParkedQuery, replyTarget: ReplyTarget, deadline: EventID) {
         query.members.append((replyTarget, deadline))
         byMember[replyTarget.caller.id] = query.id
     }
 
     /// Removes a caller, and the query with its last caller.
-    mutating func leave(_ query: ParkedQuery, member: RequestID) {
+    func leave(_ query: ParkedQuery, member: RequestID) {
         byMember[member] = nil
         query.members.removeAll { $0.replyTarget.caller.id == member }
         if query.members.isEmpty { remove(query) }
     }
 
-    mutating func remove(_ query: ParkedQuery) {
+    func remove(_ query: ParkedQuery) {
         unwatch(query)
         for member in query.members { byMember[member.replyTarget.caller.id] = nil }
         queries[query.id] = nil
@@ -76,7 +78,7 @@ struct ParkedQueries {
     }
 
     /// Replaces the query's watch keys with those of its latest run.
-    mutating func rewatch(_ query: ParkedQuery, keys: [WatchKey]) {
+    func rewatch(_ query: ParkedQuery, keys: [WatchKey]) {
         if keys == query.watch { return }
         unwatch(query)
         watch(keys, for: query)
@@ -84,9 +86,10 @@ struct ParkedQueries {
 
     /// Returns the queries that watch any of the changed keys, in the order in which they parked.
     func watching(_ touched: [WatchKey]) -> [ParkedQuery] {
+        if queries.isEmpty || touched.isEmpty { return [] }
         var found: Set<ParkedQuery.ID> = []
         for key in touched { collect(key, into: &found) }
-        return found.sorted().compactMap { queries[$0] }
+        return found.isEmpty ? [] : found.sorted().compactMap { queries[$0] }
     }
 
     /// All queries, in the order in which they parked.
@@ -108,14 +111,14 @@ struct ParkedQueries {
         }
     }
 
-    private mutating func watch(_ keys: [WatchKey], for query: ParkedQuery) {
+    private func watch(_ keys: [WatchKey], for query: ParkedQuery) {
         query.watch = keys
         for key in keys where byKey[key, default: []].insert(query.id).inserted {
             if let length = key.prefixLength { prefixLengths[length, default: 0] += 1 }
         }
     }
 
-    private mutating func unwatch(_ query: ParkedQuery) {
+    private func unwatch(_ query: ParkedQuery) {
         for key in query.watch where byKey[key]?.remove(query.id) != nil {
             if byKey[key]?.isEmpty == true { byKey[key] = nil }
             guard let length = key.prefixLength else { continue }

@@ -57,6 +57,8 @@ final class RPCConnection {
     let targetIncarnation: Int
     /// The time at which the connection was opened; nil while it is being dialled.
     var openedAt: Instant?
+    /// False once the connection has failed or ended.
+    var isOpen = true
     var calls: [RPCCall] = []
     /// The event at which a failed keep-alive closes the connection. Set while nothing gets through.
     var keepAlive: EventID?

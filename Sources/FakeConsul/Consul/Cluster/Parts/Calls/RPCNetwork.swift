@@ -41,8 +41,13 @@ final class RPCNetwork {
     private var ordered: [RPCConnection] { connections.values.sorted { $0.ends < $1.ends } }
 
     /// Returns an event that only runs if the connection still exists by then.
-    private func ifOpen(_ connection: RPCConnection, _ work: @escaping () -> Void) -> () -> Void {
-        { [unowned self] in if connections[connection.ends] === connection { work() } }
+    @inline(__always) private func ifOpen(_ connection: RPCConnection, _ work: @escaping () -> Void) -> () -> Void {
+        { if connection.isOpen { work() } }
+    }
+
+    private func remove(_ connection: RPCConnection) {
+        connections[connection.ends] = nil
+        connection.isOpen = false
     }
 
     // MARK: Dialling
@@ -73,7 +78,7 @@ final class RPCNetwork {
 
     /// Fails all calls that waited for a connection. As in Consul, only the call that dialled gets the reason.
     private func fail(_ connection: RPCConnection, _ reason: String) {
-        connections[connection.ends] = nil
+        remove(connection)
         let (source, target) = (connection.source.identity, connection.target.identity)
         let words = "dial tcp \(source.address.withPort(0))->\(target.serverAddress): \(reason)"
         for (number, call) in connection.calls.enumerated() {
@@ -116,7 +121,7 @@ final class RPCNetwork {
         call.stage = .working
         perform(call, at: connection.target) { [unowned self] outcome in
             // By now the connection may be gone, or the caller may have given up.
-            guard connections[connection.ends] === connection, case .working = call.stage else { return }
+            guard connection.isOpen, case .working = call.stage else { return }
             sendOutcome(outcome, to: call, on: connection)
         }
     }
@@ -160,7 +165,7 @@ final class RPCNetwork {
 
     /// Closes a connection. Its calls fail with Go's `EOF`.
     private func close(_ connection: RPCConnection) {
-        connections[connection.ends] = nil
+        remove(connection)
         if let event = connection.keepAlive { machines.cancel(event) }
         let calls = connection.calls
         for call in calls { end(call, on: connection) }
@@ -177,7 +182,7 @@ final class RPCNetwork {
     func processEnded(_ agent: Agent) {
         for connection in ordered {
             if connection.source === agent {
-                connections[connection.ends] = nil
+                remove(connection)
                 if let event = connection.keepAlive { machines.cancel(event) }
                 for call in connection.calls { end(call, on: connection) }
             } else if connection.target === agent, connection.openedAt != nil {
