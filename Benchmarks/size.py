@@ -1,77 +1,110 @@
 # SPDX-License-Identifier: MIT
-"""Costs of large clusters, beside those of an older build.
+"""Costs of large clusters and of scenarios, beside those of an older build. Linux only.
 
 usage: size.py OLD NEW
 
-Measures processor time, which depends less on other programs than real time. The builds take turns. The older one only gets the
-sizes that it can simulate.
+Measures processor time, which depends less on other programs than real time. The builds take turns, and the median of each counts. The
+older one only gets the sizes that it can simulate.
 """
+import collections
+import glob
 import http.client
 import json
 import os
+import re
+import statistics
 import subprocess
 import sys
 import tempfile
 import time
 
 OLD, NEW = sys.argv[1:3]
-TICKS = os.sysconf("SC_CLK_TCK")
+# The processor time of the start in seconds, the process's own memory after it in KB, and the processor time of each request in µs.
+Agent = collections.namedtuple("Agent", "start memory request")
+# The processor time, the real time and the virtual time in seconds, and the most memory in MB.
+Play = collections.namedtuple("Play", "seconds real virtual memory")
 
 
-def used(process):
-    """The processor time of a process in seconds, and its memory in KB."""
-    fields = open("/proc/%d/stat" % process.pid).read().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / TICKS, int(fields[21]) * os.sysconf("SC_PAGE_SIZE") / 1024
+def seconds(process):
+    return sum(int(open(thread).read().split()[0]) for thread in glob.glob("/proc/%d/task/*/schedstat" % process.pid)) / 1e9
 
 
-def start(binary, clients, registrations=0):
-    """The processor time of a start, the memory after it, and the processor time of each registration in µs."""
+def registration(number):
+    return "PUT", "/v1/agent/service/register", json.dumps({"Name": "web", "ID": "web-%d" % (number % 50)})
+
+
+def write_or_read(number):
+    return ("GET", "/v1/kv/key") if number % 2 else ("PUT", "/v1/kv/key", "value %d" % number)
+
+
+def agent(binary, servers, clients, request=None, requests=0):
+    """Starts a cluster, and sends requests to its first agent."""
     with tempfile.TemporaryDirectory() as folder:
         ready = os.path.join(folder, "ready.json")
         process = subprocess.Popen(
-            [binary, "agent", "-dev", "-http-port", "0", "-dns-port", "-1", "-sim-servers", "3", "-sim-seed", "1",
+            [binary, "agent", "-dev", "-http-port", "0", "-dns-port", "-1", "-sim-servers", str(servers), "-sim-seed", "1",
              "-sim-clients", str(clients), "-sim-ready-file", ready], stdout=subprocess.DEVNULL)
         while not os.path.exists(ready):
             if process.poll() is not None:
                 raise SystemExit("%s did not start with %d clients" % (binary, clients))
             time.sleep(0.01)
-        before, memory = used(process)
-        address = json.load(open(ready))["agents"][0]["http"][0]
-        connection = http.client.HTTPConnection(address)
-        for number in range(registrations):
-            connection.request("PUT", "/v1/agent/service/register", json.dumps({"Name": "web", "ID": "web-%d" % (number % 50)}))
+        start = seconds(process)
+        memory = int(re.search(r"RssAnon:\s+(\d+)", open("/proc/%d/status" % process.pid).read())[1])
+        connection = http.client.HTTPConnection(json.load(open(ready))["agents"][0]["http"][0])
+        for number in range(requests):
+            connection.request(*request(number))
             connection.getresponse().read()
-        after, _ = used(process)
+        used = seconds(process) - start
         process.kill()
         process.wait()
-        return before, memory, (after - before) / max(1, registrations) * 1e6
+        return Agent(start, memory, used / max(1, requests) * 1e6)
 
 
 def play(binary, *arguments):
-    """The processor time of scenario runs."""
-    before = os.times()
-    subprocess.run([binary, "scenario", "run", *arguments], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=True)
-    after = os.times()
-    return after.children_user + after.children_system - before.children_user - before.children_system
+    begin = time.monotonic()
+    process = subprocess.Popen([binary, "scenario", "run", *arguments], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+    output = process.stdout.read()
+    _, status, usage = os.wait4(process.pid, 0)
+    if status != 0:
+        raise SystemExit("%s failed with %s" % (binary, " ".join(arguments)))
+    virtual = float(re.search(r"([\d.]+)s of virtual time", output)[1])
+    return Play(usage.ru_utime + usage.ru_stime, time.monotonic() - begin, virtual, usage.ru_maxrss / 1024)
 
 
-def median(measure, *arguments):
-    return sorted(measure(*arguments) for _ in range(3))[1]
+def in_turns(turns, measure, *cases):
+    """Measures each case several times, and returns the medians for each."""
+    rounds = [[measure(*case) for case in cases] for _ in range(turns)]
+    return [type(results[0])(*map(statistics.median, zip(*results))) for results in zip(*rounds)]
 
 
 def row(what, old, new, unit, wanted):
-    print("| %s | %.3g %s | %.3g %s | %.2f × | %s |" % (what, old, unit, new, unit, new / max(old, 1e-9), wanted), flush=True)
+    shown = [("{:,.0f} {}" if value >= 100 else "{:.3g} {}").format(value, unit).strip() for value in (old, new)]
+    print("| %s | %s | %s | %.3g × | %s |" % (what, *shown, new / old, wanted), flush=True)
+
+
+def both(turns, measure, *arguments):
+    return in_turns(turns, measure, (OLD, *arguments), (NEW, *arguments))
 
 
 print("| | before | now | ratio | wanted |\n|---|---|---|---|---|")
-alone = [median(start, binary, 0, 2_000) for binary in (OLD, NEW)]
-row("start of 3 servers", alone[0][0], alone[1][0], "s", "≤ 1")
-row("start of 3 servers and 800 clients", start(OLD, 800)[0], median(start, NEW, 800)[0], "s", "≤ 0.025")
-thousand = [start(OLD, 990), median(start, NEW, 990)]
-row("memory of each idle agent, at 1,000", *[(many[1] - few[1]) / 990 for many, few in zip(thousand, alone)], "KB", "≤ 0.33")
+row("start of 3 servers and 800 clients", *[each.start for each in both(3, agent, 3, 800)], "s", "≤ 0.025")
+sizes = zip(both(1, agent, 3, 990), both(1, agent, 3, 0))
+row("memory of each idle agent, at 1,000", *[(many.memory - few.memory) / 990 for many, few in sizes], "KB", "≤ 0.33")
 for name in ("leader-loss", "split-brain", "thundering-herd"):
-    row("100 seeds of " + name, *[play(binary, name, "-seeds", "1..100") for binary in (OLD, NEW)], "s", "≤ 0.67")
-print("\nThe new build alone:\n\n| | smaller | larger | ratio | wanted |\n|---|---|---|---|---|")
-most = median(start, NEW, 9_997, 2_000)
-row("start of 1,000 and of 10,000 agents", thousand[1][0], most[0], "s", "≤ 12")
-row("a registration with 3 and with 10,000 agents", alone[1][2], most[2], "µs", "≤ 1.2")
+    row("seeds a second of `%s`" % name, *[100 / each.seconds for each in both(5, play, name, "-seeds", "1..100")], "", "≥ 1.5")
+single = both(25, agent, 1, 0, write_or_read, 2_000)
+row("a single agent's start", *[each.start * 1e3 for each in single], "ms", "≤ 1")
+row("a single agent's own memory", *[each.memory for each in single], "KB", "≤ 1")
+row("a single agent's KV writes and reads a second", *[1e6 / each.request for each in single], "", "≥ 1")
+
+print("\nThe new build alone:\n\n| | beside | 10,000 agents | ratio | wanted |\n|---|---|---|---|---|")
+ten, thousand, most = in_turns(3, agent, *[(NEW, 3, clients, registration, 2_000) for clients in (7, 997, 9_997)])
+row("start, beside 1,000 agents", thousand.start, most.start, "s", "≤ 12")
+row("a registration, beside 10 agents", ten.request, most.request, "µs", "≤ 1.2")
+with tempfile.NamedTemporaryFile("w", suffix=".hcl") as file:
+    story = open(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../Sources/Scenarios/Library/leader-loss.hcl")).read()
+    file.write(re.sub(r"\b(clients|watchers) *= *\d+", r"\1 = 10000", story))
+    file.flush()
+    loss = play(NEW, file.name)
+row("`leader-loss` with 10,000 watchers, beside its virtual time", loss.virtual, loss.real, "s", "< 1")
+row("its memory, beside 2 GB", 2_000, loss.memory, "MB", "< 1")
