@@ -34,7 +34,7 @@ struct ClusterOwnersTests {
 
     /// Returns the folders that change a variable: by an assignment, or by a function of its type that mutates.
     private func changes(of name: String, type: String?) throws -> Set<String> {
-        var functions = "append|insert|remove|removeAll|removeValue|takeAll"
+        var functions = "append|changed|insert|remove|removeAll|removeValue|takeAll"
         for (_, text) in Self.sources {
             guard let type, text.contains("struct \(type)") || text.contains("extension \(type)") else { continue }
             for part in text.split(separator: "\n}")
