@@ -118,6 +118,15 @@ struct SharedEventTests {
         expectEqual(worlds[0].cluster.agents[0].server?.store.kv.pairs.isEmpty, true)
     }
 
+    /// With another ID than its data directory has, a server would be a stranger after its next restart.
+    @Test(arguments: [false, true]) func agentThatJoinsAgainWithoutData_hasTheIDOfItsProcess(isNew: Bool) throws {
+        let plan = WorldPlan(agents: [try .development("")], seed: 1)
+        let agents = [TestWorld(plan), TestWorld(plan)].map { $0.cluster.agents[0] }
+        if isNew { agents[1].identity.nodeID = "22222222-2222-2222-2222-222222222222" }
+        let worlds = try apply(agents.map { .fact(.joined(process: hello("one"), [AgentRecord(withoutDataOf: $0)])) })
+        expectEqual(worlds[0].cluster.agents.map(\.identity.nodeID), [agents[1].identity.nodeID])
+    }
+
     @Test func fact_aboutAnUnknownAgent_isIgnored() throws {
         let id = RequestID(slot: 0, serial: 1)
         let facts = [

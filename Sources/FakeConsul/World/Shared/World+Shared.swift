@@ -33,19 +33,7 @@ extension World {
         for record in records {
             let plan = try record.plan()
             let known = cluster.agents.first { $0.identity.isSameNode(as: plan.identity) }
-            if let known {
-                // Such a process has no log, but it is still the same server.
-                let isRolledBack =
-                    known.identity.nodeID == plan.identity.nodeID && known.disk.file(LogFormat.mark) == nil
-                    && plan.registrations.file(LogFormat.mark) != nil
-                cluster.crash(known)
-                known.server?.takeNewerData(of: plan, since: readyAt)
-                known.configuration = plan.configuration
-                known.identity = plan.identity
-                cluster.restart(known, wipingData: !plan.isRestarted && !isRolledBack)
-            } else {
-                cluster.start(plan)
-            }
+            if let known { comeBack(known, as: plan, in: process) } else { cluster.start(plan) }
             let agent = known ?? cluster.agents[cluster.agents.count - 1]
             // The agent is new in this world, but its process is older.
             if plan.isRestarted { agent.server?.autopilot.startedAt = min(process.start, cluster.now) }
@@ -55,6 +43,20 @@ extension World {
         syncSoon(numbers)
         cluster.topologyChanged()
         cluster.settle()
+    }
+
+    private func comeBack(_ agent: Agent, as plan: AgentPlan, in process: PeerHello) {
+        let isSame = agent.identity.nodeID == plan.identity.nodeID
+        // A new process asks for its place until it has one, so the request can come twice.
+        if isSame, !plan.isRestarted, cluster.links[agent.machine] != .dead, agent.startedAt >= process.start { return }
+        // Such a process has no log, but it is still the same server.
+        let isRolledBack =
+            isSame && agent.disk.file(LogFormat.mark) == nil && plan.registrations.file(LogFormat.mark) != nil
+        cluster.crash(agent)
+        agent.server?.takeNewerData(of: plan, since: readyAt)
+        agent.configuration = plan.configuration
+        agent.identity = plan.identity
+        cluster.restart(agent, wipingData: !plan.isRestarted && !isRolledBack, hasNewID: !isSame)
     }
 
     /// Makes new servers sync with the catalog again. Their first sync often fails, because they do not know the

@@ -27,16 +27,18 @@ extension Cluster {
 
     /// Starts a new process for an agent whose old one has ended.
     ///
-    /// - Parameter wipingData: True to start with an empty data directory. A server then gets a new node ID, so that
-    ///   its peers do not mistake it for the old one, whose votes and log are lost.
-    func restart(_ agent: Agent, wipingData: Bool = false) {
+    /// - Parameters:
+    ///   - wipingData: True to start with an empty data directory. A server then gets a new node ID, so that its peers
+    ///     do not mistake it for the old one, whose votes and log are lost.
+    ///   - hasNewID: True if the agent has its new node ID already.
+    func restart(_ agent: Agent, wipingData: Bool = false, hasNewID: Bool = false) {
         guard links[agent.machine] == .dead else { return }
         var random = self.random.fork("agent \(agent.number)").fork("process \(agent.incarnation + 1)")
         var durable = DurableState()
         if wipingData {
             agent.disk = LocalFiles()
             let isFixed = !agent.identity.isServer && !agent.configuration.identity.nodeID.isEmpty
-            if !isFixed { agent.identity.nodeID = random.uuid() }
+            if !isFixed, !hasNewID { agent.identity.nodeID = random.uuid() }
             effects.append(.wipe(agent: agent.number))
             forgetBodies()
         } else if let server = agent.server {
