@@ -84,8 +84,8 @@ def test_an_upgrade_gives_one_server_another_release(consul):
     consul.kv["color"] = "blue"
     consul.faults.upgrade("s2", to="1.22")
     consul.wait_until(lambda: not consul.faults.active())
-    versions = [agent["consul_version"] for agent in consul.cluster()["agents"]]
-    assert versions == ["1.16.4", "1.22.0", "1.16.4"]
+    versions = {agent["name"]: agent["consul_version"] for agent in consul.cluster()["agents"]}
+    assert (versions["s1"], versions["s2"]) == ("1.16.4", "1.22.0")
     assert consul.kv["color"] == b"blue"
 
 

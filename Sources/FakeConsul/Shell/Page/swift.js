@@ -49,6 +49,8 @@ const others = {
     const changes = labels({ deregisters: deregister, ...simple(plan) });
     return { "": changes ? `.init(${changes})` : undefined };
   },
+  upgrade: ({ to, waits, down }) =>
+    ({ to: `.v${to.split(".").slice(0, 2).join("_")}`, waits, down: given(down, duration) }),
   scale: ({ service, count }) => ({ "": text(service), to: count }),
   transfer_leadership: fault => ({ to: given(fault.to, selector) }),
   gray: ({ error, stall }) => ({

@@ -16,7 +16,9 @@ struct FaultScheduleTests {
     /// Returns a fault of any kind that hits random agents.
     private static func fault(_ random: inout SeededRandom) throws -> Fault {
         let members = JSONValue.reading(Array((random.pick(from: faults) ?? "").utf8))?.members ?? []
+        let isUpgrade = JSONValue.object(members).text("kind") == "upgrade"
         let aimed: [(name: String, value: JSONValue)] = members.map { name, value in
+            if isUpgrade, name == "to" { return (name, .string(random.pick(from: ["1.16", "1.22", "2.0"]) ?? "")) }
             guard ["selector", "to"].contains(name), case .string = value else { return (name, value) }
             return (name, .string((random.pick(from: selectors) ?? .all).description))
         }
@@ -35,7 +37,8 @@ struct FaultScheduleTests {
             _ = world.submit("PUT", "/v1/kv/k\(random.below(9))", "v", at: "c1")
             world.advance(by: random.duration(upTo: .seconds(8)))
         }
-        world.cluster.healAll()
+        // An agent that is being upgraded ends first, which can take 15 seconds.
+        if world.cluster.healAll().contains(where: { $0.fault.kind == "upgrade" }) { world.advance(by: .seconds(16)) }
         let state = world.cluster.state
         expect(state.faults.isEmpty && state.links.isEmpty)
         expect(world.cluster.agents.allSatisfy { $0.faults == AgentFaults() && $0.wrongClock == nil })
