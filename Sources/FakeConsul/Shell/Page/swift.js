@@ -38,21 +38,20 @@ const labels = values => Object.entries(values).filter(([, value]) => value !== 
   .map(([label, value]) => label ? `${label}: ${value}` : value).join(", ");
 
 // The arguments of the cases whose labels or values differ from their JSON. Undefined ones are left out.
-const given = (value, write) => value === undefined ? undefined : write(value);
 const others = {
   restart: fault => ({ wipingData: fault.wipe_data, atNewAddress: fault.new_address }),
   slow: ({ to, latency = "0s", jitter }) =>
-    ({ to: given(to, selector), latency: duration(latency), jitter: given(jitter, duration) }),
-  lose: fault => ({ to: given(fault.to, selector), "": ratio(fault.ratio) }),
+    ({ to: to && selector(to), latency: duration(latency), jitter: jitter && duration(jitter) }),
+  lose: fault => ({ to: fault.to && selector(fault.to), "": ratio(fault.ratio) }),
   lag: ({ time, entries }) => ({ by: time ? `.time(${duration(time)})` : `.entries(${entries})` }),
   deploy: ({ kind, selector, deregister, ...plan }) => {
     const changes = labels({ deregisters: deregister, ...simple(plan) });
     return { "": changes ? `.init(${changes})` : undefined };
   },
   upgrade: ({ to, waits, down }) =>
-    ({ to: `.v${to.split(".").slice(0, 2).join("_")}`, waits, down: given(down, duration) }),
+    ({ to: `.v${to.split(".").slice(0, 2).join("_")}`, waits, down: down && duration(down) }),
   scale: ({ service, count }) => ({ "": text(service), to: count }),
-  transfer_leadership: fault => ({ to: given(fault.to, selector) }),
+  transfer_leadership: fault => ({ to: fault.to && selector(fault.to) }),
   gray: ({ error, stall }) => ({
     "": error === undefined ? `.stall(${stall === "forever" ? "nil" : duration(stall)})` : `.error(${text(error)})`,
   }),
