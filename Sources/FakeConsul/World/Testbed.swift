@@ -76,7 +76,8 @@ package final class Testbed {
         }
     }
 
-    package var now: Instant { driver.now }
+    /// The time of the cluster's present event. On a busy machine, a running clock is ahead of it.
+    package var now: Instant { cluster.now }
     package var seed: UInt64 { cluster.random.seed }
 
     package func after(_ delay: Duration, _ work: @escaping () -> Void) { driver.after(delay, work) }

@@ -3,7 +3,6 @@
 /// Moves a world and its clients through time: `EmbeddedWorld` without sockets, `Host` with them.
 protocol WorldDriver: AnyObject {
     var world: World { get }
-    var now: Instant { get }
 
     /// Calls a client's closure after some virtual time.
     @discardableResult func after(_ delay: Duration, _ work: @escaping () -> Void) -> EventID

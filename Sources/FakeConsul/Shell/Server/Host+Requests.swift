@@ -116,7 +116,9 @@ extension Host {
 /// requests.
 extension Host: WorldDriver {
     @discardableResult func after(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
-        sleepers.add(until: now + delay, actsAtOnce: true) { isOver in if isOver { work() } }
+        // A client that wakes up late counts from its own deadline. A shared cluster stands still between its events.
+        let start = sharing?.keepsOrder == true ? now : min(now, world.cluster.now)
+        return sleepers.add(until: start + delay, actsAtOnce: true) { isOver in if isOver { work() } }
     }
 
     func cancel(_ timer: EventID) { sleepers.remove(timer) }

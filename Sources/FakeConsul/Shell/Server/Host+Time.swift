@@ -70,12 +70,26 @@ extension Host {
         if jumps.turnsLeft != nil, sleepers.withoutThread == 0 { waitForSleepers() }
     }
 
-    /// Advances the cluster to each sleeping client's deadline in turn, and wakes the client.
-    func wakeSleepers(upTo time: Instant) {
-        while let deadline = sleepers.next, deadline <= time {
-            world.cluster.advance(to: deadline)
+    /// Advances the cluster, and wakes the clients that are due.
+    ///
+    /// While clients sleep, it goes from event to event, so that they don't take a busy machine for a slow cluster.
+    func catchUp(to time: Instant) {
+        for _ in 0..<Self.maxEventsToCatchUp {
+            guard sleepers.count > 0, let next = nextEvent, next < time else { break }
+            step(to: next)
+        }
+        step(to: time)
+    }
+
+    /// Beyond this, clients wake up late. Otherwise, more of them than the machine can simulate would stop the loop.
+    private static let maxEventsToCatchUp = 20_000
+
+    private func step(to time: Instant) {
+        world.cluster.advance(to: time)
+        while sleepers.count > 0 {
             carryOutEffects()
-            sleepers.takeNext(upTo: time)?(true)
+            guard let wake = sleepers.takeNext(upTo: time) else { return }
+            wake(true)
         }
     }
 

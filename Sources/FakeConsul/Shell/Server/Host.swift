@@ -212,8 +212,7 @@ final class Host {
 extension Host: EventLoop.Core {
     func run(upTo now: Instant) -> Instant? {
         if let sharing, sharing.keepsOrder { return run(upTo: now, with: sharing) }
-        wakeSleepers(upTo: clock.time(at: now))
-        world.cluster.advance(to: clock.time(at: now))
+        catchUp(to: clock.time(at: now))
         settleRequests(at: now)
         carryOutEffects()
         carryOutOrders()
