@@ -150,6 +150,14 @@ struct CheckpointTests {
         expect(try isTaken())
     }
 
+    @Test func checkpoint_doesNotWait_forTheJoinOfAProcessThatHasEnded() throws {
+        try start()
+        world.change { $0.cluster.join(world["c2"], at: "127.0.0.99", wan: false) { _ in } }
+        expect(try world.change { try $0.takeCheckpoint() } == nil)
+        world.change { $0.ended("c2") }
+        try checkpoint()
+    }
+
     @Test func newProcess_goesTheSameWay_andItsRecordingHasNoSecrets() throws {
         try start(#""acl":{"enabled":true,"default_policy":"deny","tokens":{"initial_management":"\#(Self.root)"}}"#)
         for name in ["default", "agent"] {

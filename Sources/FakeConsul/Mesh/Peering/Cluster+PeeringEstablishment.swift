@@ -111,7 +111,7 @@ extension Cluster {
         guard let target = peerServer(at: address, askedBy: leader) else {
             guard requests.meetsProcesses else { return complete(refusal) }
             // Once the processes have met, the next attempt finds the server.
-            let number = requests.awaitReport { _ in complete(refusal) }
+            let number = requests.awaitReport(at: leader.number) { _ in complete(refusal) }
             return effects.append(.meet(number, agent: leader.number, address: address, .peering))
         }
         guard isHeard(target, by: leader) else { return complete(refusal) }

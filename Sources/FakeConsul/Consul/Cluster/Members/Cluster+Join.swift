@@ -26,7 +26,7 @@ extension Cluster {
         let contact = listener(at: target, wan: wan)
         func fail(_ reason: String) { proceed("Failed to join \(target): \(reason)") }
         if contact == nil, requests.meetsProcesses {
-            let number = requests.awaitReport { reason in
+            let number = requests.awaitReport(at: agent.number) { reason in
                 guard let reason else { return proceed(nil) }
                 let isUnknown = reason.hasPrefix("lookup ")
                 if isUnknown { proceed("Failed to resolve \(address): \(reason)") } else { fail(reason) }

@@ -225,7 +225,10 @@ extension Host {
         case .stop(let agent, let status): return own(agent).map { .stop(agent: $0, status: status) }
         case .probe(let id, _): return world.cluster.probes.agent(of: id).flatMap(own) == nil ? nil : effect
         case .command(let id, .run): return world.cluster.agent(of: id).flatMap(own) == nil ? nil : effect
-        case .meet(_, let agent, _, _): return own(agent) == nil ? nil : effect
+        case .meet(_, let agent, _, _):
+            if own(agent) != nil { return effect }
+            sharing.heldMeetings.append(effect)
+            return nil
         case .command, .cancelProbe, .askResolver, .adjustConnections: return effect
         }
     }

@@ -20,6 +20,9 @@ final class SharingShell {
     var formerAgents: [Agent] = []
     /// The health probes that run in the repeated world, but not here yet.
     var heldProbes: [ProbeID: Effect] = [:]
+    /// The meetings of the last event that were not for this process. Those of an agent that has just joined may be:
+    /// it belongs to its process only after that event.
+    var heldMeetings: [Effect] = []
     /// This process's agents when it returned to the others, and the number of entries that they had stored.
     private var broughtBack: (agents: [AgentRecord], entries: LogIndex)?
 
@@ -173,7 +176,7 @@ final class SharingShell {
             host.carryOutEffects()
             for tell in resets.takeAll() { tell(.success(())) }
         case .apply(let event, let time, let index):
-            lastEvent = index
+            (lastEvent, heldMeetings) = (index, [])
             do { try host.world.apply(event, at: time) } catch { skipped(error.message) }
             host.carryOutEffects()
         case .save(let snapshot): do { try save(snapshot) } catch { skipped(error.message) }
@@ -181,6 +184,7 @@ final class SharingShell {
         case .serve:
             if mode != .repeating { broughtBack = nil }
             host.serve(host.world.processes[core.own.name] ?? [], through: self)
+            for meeting in heldMeetings.takeAll() { host.carryOut(meeting) }
         case .skipped(let reason): skipped(reason)
         case .review: review()
         case .leaveOthers:
@@ -222,7 +226,7 @@ final class SharingShell {
     private func load(_ snapshot: OrderSnapshot) throws(FormatError) {
         var reader = BinaryReader(snapshot.world)
         let (clock, checkpoint): (VirtualClock, Checkpoint) = (try reader.value(), try reader.value())
-        lastEvent = snapshot.index
+        (lastEvent, heldMeetings) = (snapshot.index, [])
         host.enterWorld(seed: snapshot.seed, at: checkpoint.time)
         host.clock = clock
         try host.world.take(.checkpoint(checkpoint))

@@ -122,6 +122,18 @@ import Testing
         server.stop()
     }
 
+    @Test func retryJoin_goesOn_inASharedWorld() throws {
+        let wan = ["-serf-wan-port=28102", "-retry-join-wan=127.0.0.1:28122", "-retry-interval-wan=1s"]
+        let server = try Member("server", at: 28_100, joining: nil, flags: ["-dev"] + wan)
+        let client = try Member(
+            "client", at: 28_110, joining: server.gossip, flags: ["-data-dir=\(TemporaryDirectory().path)"])
+        try server.waitFor("client", to: "GET /v1/catalog/nodes")
+        let other = try Member(
+            "other", at: 28_120, joining: nil, flags: ["-dev", "-datacenter=dc2", "-serf-wan-port=28122"])
+        try server.waitFor("dc2", to: "GET /v1/catalog/datacenters")
+        for member in [server, client, other] { member.stop() }
+    }
+
     @Test func blockingQuery_goesOn_whenAClientJoins() throws {
         let server = try Member("s", at: 28_700, joining: nil, flags: ["-dev"])
         try server.waitFor("true", to: "PUT /v1/kv/a")

@@ -18,7 +18,7 @@ struct RequestBook {
     /// True if agents of other processes may join. Then an unknown address is worth a question to the shell.
     var meetsProcesses = false
     /// Callers that wait until the shell has carried out an effect, such as a meeting with another process.
-    private var reports: [UInt64: (String?) -> Void] = [:]
+    private var reports: [UInt64: (agent: Int, proceed: (String?) -> Void)] = [:]
     private var lastReport: UInt64 = 0
     private(set) var internalCount: UInt64 = 0
     /// The agents that have streamed a response.
@@ -30,18 +30,18 @@ struct RequestBook {
         return RequestID(slot: RequestID.internalSlot, serial: internalCount)
     }
 
-    /// Notes that a caller waits for the shell's report on an effect. The closure gets the error, or nil.
+    /// Notes that an agent waits for the shell's report on an effect. The closure gets the error, or nil.
     ///
     /// - Returns: the number for the effect.
-    mutating func awaitReport(then proceed: @escaping (String?) -> Void) -> UInt64 {
+    mutating func awaitReport(at agent: Int, then proceed: @escaping (String?) -> Void) -> UInt64 {
         lastReport += 1
-        reports[lastReport] = proceed
+        reports[lastReport] = (agent, proceed)
         return lastReport
     }
 
     var awaitsReports: Bool { !reports.isEmpty }
 
-    mutating func reported(_ number: UInt64) -> ((String?) -> Void)? { reports.removeValue(forKey: number) }
+    mutating func reported(_ number: UInt64) -> ((String?) -> Void)? { reports.removeValue(forKey: number)?.proceed }
 
     mutating func accept(_ id: RequestID) { open.insert(id) }
 
@@ -67,11 +67,12 @@ struct RequestBook {
     /// Ends the wait of a request. Returns false if it no longer waited.
     mutating func arrived(_ id: RequestID) -> Bool { awaiting.removeValue(forKey: id) != nil }
 
-    /// Ends the waits of all requests that an agent received, and returns their IDs in order.
+    /// Ends all waits of an agent. Returns the IDs of the requests that it received, in order.
     mutating func endWaits(at agent: Int) -> [RequestID] {
         let ended = awaiting.filter { $0.value == agent }.keys.sorted { $0.serial < $1.serial }
         for id in ended { awaiting[id] = nil }
         localWaits.removeAll(at: agent)
+        reports = reports.filter { $0.value.agent != agent }
         return ended
     }
 
