@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: MIT
 """Costs of large clusters and of scenarios, beside those of an older build. Linux only.
 
-usage: size.py OLD NEW
+usage: size.py OLD NEW [MINUTES]
 
 Measures processor time, which depends less on other programs than real time. The builds take turns, and the median of each counts. The
-older one only gets the sizes that it can simulate.
+older one only gets the sizes that it can simulate. MINUTES is the length of the load before a restart, 5 by default (see restart.py).
 """
 import collections
 import glob
@@ -17,6 +17,8 @@ import subprocess
 import sys
 import tempfile
 import time
+
+import restart
 
 OLD, NEW = sys.argv[1:3]
 # The processor time of the start in seconds, the process's own memory after it in KB, and the processor time of each request in µs.
@@ -108,3 +110,8 @@ with tempfile.NamedTemporaryFile("w", suffix=".hcl") as file:
     loss = play(NEW, file.name)
 row("`leader-loss` with 10,000 watchers, beside its virtual time", loss.virtual, loss.real, "s", "< 1")
 row("its memory, beside 2 GB", 2_000, loss.memory, "MB", "< 1")
+
+print("\nA process for each agent:\n\n| | beside | after the load | ratio | wanted |\n|---|---|---|---|---|")
+new, old, requests, memory = restart.measure(NEW, float(sys.argv[3]) if len(sys.argv) > 3 else 5)
+row("restart of a client agent after {:,} requests, beside a new cluster".format(requests), new, old, "s", "≤ 2")
+row("most memory of a server, beside that after half of them", *memory, "MB", "about 1")
