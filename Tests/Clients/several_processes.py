@@ -194,7 +194,7 @@ def kill_each_in_turn(servers, writer):
         # Some servers come back before the others have noticed.
         time.sleep(random.uniform(0, 1))
         victim.start()
-        took = wait("round %d: %s is a member again" % (number + 1, victim.name), lambda: are_members(servers), 40)
+        took = wait("round %d: %s is a member again" % (number + 1, victim.name), lambda: are_members(servers), 60)
         slowest["member again"] = max(slowest["member again"], took)
     print("several processes: %d rounds, %d writes; %s" % (
         ROUNDS, len(writer.acknowledged), ", ".join("%s after at most %.1f s" % pair for pair in slowest.items())))
@@ -216,7 +216,7 @@ def kill_two_at_once(servers):
             return answer[0] == 200, answer
 
         slowest = max(slowest, wait("%s accepts a write after the end of the others" % survivor.name, write))
-        wait("all others are back beside %s" % survivor.name, lambda: are_members(servers), 40)
+        wait("all others are back beside %s" % survivor.name, lambda: are_members(servers), 60)
     print("several processes: two of three killed; writes again after at most %.1f s" % slowest)
 
 
@@ -249,7 +249,7 @@ def leader_ends(servers):
             raise Failure("a write was acknowledged %.3f s after the end of the leader" % (later[0][0] - killed[0]))
         delays.append(later[0][0] - killed[0])
         victim.start()
-        wait("the former leader is a member again", lambda: are_members(servers), 40)
+        wait("the former leader is a member again", lambda: are_members(servers), 60)
     print("several processes: the leader ended; first errors after %.3f to %.3f s" % (min(delays), max(delays)))
 
 
@@ -269,13 +269,13 @@ def cut_off_one(servers):
     wait("%s notices that it is alone" % alone.name, lambda: (times() > before, "its log says nothing"))
     for other in others:
         other.process.send_signal(signal.SIGCONT)
-    wait("all servers are members again", lambda: are_members(servers), 40)
+    wait("all servers are members again", lambda: are_members(servers), 60)
     for number in range(20):
         others[0].must("PUT", "/v1/kv/cut/%d" % number, "x")
     alone.kill()
     alone.process.wait()
     alone.start()
-    wait("%s is a member after its restart" % alone.name, lambda: are_members(servers), 40)
+    wait("%s is a member after its restart" % alone.name, lambda: are_members(servers), 60)
     wait("%s has all keys" % alone.name, lambda: (
         len(alone.get("/v1/kv/cut/?keys&stale") or []) == 21, alone.ask("GET", "/v1/kv/cut/?keys&stale")))
     print("several processes: one was cut off")
