@@ -94,7 +94,7 @@ struct AgentCheckpoint: BinaryRecord {
 
 /// A member of a gossip pool.
 struct MemberCheckpoint: BinaryRecord {
-    /// The member's view of another one that is suspect, failed or gone.
+    /// How the member sees a suspect, failed or departed peer.
     struct View: BinaryRecord {
         var status = Member.Status.alive, next = Member.Status.failed
         var since = Instant(nanoseconds: 0), suspectedFrom = Instant(nanoseconds: 0)

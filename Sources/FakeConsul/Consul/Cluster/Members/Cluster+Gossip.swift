@@ -182,7 +182,7 @@ extension Cluster {
     private func deliverGossip() {
         for datacenter in gossip.datacenters {
             for news in gossip.takeLANNews(of: datacenter) {
-                // Most news of a large pool is about a client agent, for one that nobody follows. It has no effect.
+                // News about a client agent has no effect if nobody follows the observer, as is usual in a large pool.
                 if !agents[news.observer].isFollowed, !agents[news.subject].identity.isServer, !requests.meetsProcesses
                 {
                     noteInTrace(.saw(agent: news.observer, member: news.subject, news.status))
