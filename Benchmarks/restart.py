@@ -4,16 +4,18 @@
 usage: restart.py BINARY [MINUTES]
 
 Three servers and a client agent have a process each. Four clients read and write as fast as they can, for 5 minutes by default.
+Then the client agents of this cluster and of a new one restart in turns. Joining takes a random time, so the median of many counts.
 """
 import http.client
 import os
+import statistics
 import subprocess
 import sys
 import tempfile
 import threading
 import time
 
-NETWORK = "127.%d.%d." % (os.getpid() >> 8 & 127 | 128, os.getpid() & 255)
+TURNS = 15
 
 
 def ask(connection, method, path, body=None):
@@ -23,68 +25,85 @@ def ask(connection, method, path, body=None):
     return answer.status
 
 
-def start(binary, folder, number):
-    address = NETWORK + str(number)
-    role = ["-server", "-bootstrap-expect=3"] if number < 4 else []
-    return subprocess.Popen(
-        [binary, "agent", "-node=n%d" % number, "-bind", address, "-client", address, "-sim-addr", address + ":8400",
-         "-data-dir=%s/%d" % (folder, number), "-retry-join=%s1" % NETWORK, *role], stdout=subprocess.DEVNULL)
+class Cluster:
+    """The processes 1 to 3 are servers, and 4 is the client agent."""
 
+    def __init__(self, binary, first_host):
+        self.binary, self.first_host, self.folder = binary, first_host, tempfile.TemporaryDirectory()
+        self.processes = {number: self.start(number) for number in (1, 2, 3, 4)}
+        self.requests = dict.fromkeys(self.processes, 0)
 
-def await_answer():
-    """Waits until the client agent has read a key from the servers."""
-    while True:
-        try:
-            if ask(http.client.HTTPConnection(NETWORK + "4", 8500), "GET", "/v1/kv/0") in (200, 404):
-                return
-        except (OSError, http.client.HTTPException):
-            pass
-        time.sleep(0.002)
+    def __enter__(self):
+        return self
 
+    def __exit__(self, *_):
+        for process in self.processes.values():
+            process.kill()
+            process.wait()
+        self.folder.cleanup()
 
-def work(number, end, counts):
-    connection = http.client.HTTPConnection(NETWORK + str(number), 8500)
-    while time.monotonic() < end:
-        counts[number] += 1
-        is_write = counts[number] % 3 == 0
-        ask(connection, "PUT" if is_write else "GET", "/v1/kv/%d" % (counts[number] % 100), "x" if is_write else None)
+    def address(self, number):
+        return "127.%d.%d.%d" % (os.getpid() >> 8 & 127 | 128, os.getpid() & 255, self.first_host + number)
+
+    def start(self, number):
+        address = self.address(number)
+        role = ["-server", "-bootstrap-expect=3"] if number < 4 else []
+        return subprocess.Popen(
+            [self.binary, "agent", "-node=n%d" % number, "-bind", address, "-client", address, "-sim-addr", address + ":8400",
+             "-data-dir=%s/%d" % (self.folder.name, number), "-retry-join", self.address(1), *role], stdout=subprocess.DEVNULL)
+
+    def await_answer(self):
+        """Waits until the client agent has read a key from the servers."""
+        end = time.monotonic() + 120
+        while time.monotonic() < end:
+            try:
+                if ask(http.client.HTTPConnection(self.address(4), 8500, timeout=120), "GET", "/v1/kv/0") in (200, 404):
+                    return
+            except (OSError, http.client.HTTPException):
+                pass
+            time.sleep(0.002)
+        raise SystemExit("the client agent does not answer")
+
+    def restart(self):
+        """Returns the seconds until the client agent answers again."""
+        self.processes[4].kill()
+        self.processes[4].wait()
+        time.sleep(1)
+        begin = time.monotonic()
+        self.processes[4] = self.start(4)
+        self.await_answer()
+        return time.monotonic() - begin
+
+    def work(self, number, end):
+        connection = http.client.HTTPConnection(self.address(number), 8500)
+        while time.monotonic() < end:
+            count = self.requests[number] = self.requests[number] + 1
+            is_write = count % 3 == 0
+            ask(connection, "PUT" if is_write else "GET", "/v1/kv/%d" % (count % 100), "x" if is_write else None)
+
+    def load(self, seconds):
+        """Returns the most memory that a server has had, in MB."""
+        clients = [threading.Thread(target=self.work, args=(number, time.monotonic() + seconds)) for number in self.processes]
+        for client in clients:
+            client.start()
+        for client in clients:
+            client.join()
+        return int(open("/proc/%d/status" % self.processes[1].pid).read().split("VmHWM:")[1].split()[0]) / 1024
 
 
 def measure(binary, minutes):
-    """Returns the median seconds of a restart before and after the load, the requests, and a server's most MB in each half of it."""
-    with tempfile.TemporaryDirectory() as folder:
-        processes = [start(binary, folder, number) for number in (1, 2, 3, 4)]
-
-        def restart():
-            processes[3].kill()
-            processes[3].wait()
-            time.sleep(1)
-            begin = time.monotonic()
-            processes[3] = start(binary, folder, 4)
-            await_answer()
-            return time.monotonic() - begin
-
-        def load(seconds):
-            clients = [threading.Thread(target=work, args=(number, time.monotonic() + seconds, counts)) for number in counts]
-            for client in clients:
-                client.start()
-            for client in clients:
-                client.join()
-            return int(open("/proc/%d/status" % processes[0].pid).read().split("VmHWM:")[1].split()[0]) / 1024
-
-        try:
-            await_answer()
-            counts = dict.fromkeys((1, 2, 3, 4), 0)
-            new = sorted(restart() for _ in range(3))[1]
-            memory, old = [load(minutes * 30), load(minutes * 30)], []
-            for _ in range(3):
-                old.append(restart())
-                load(5)
-            return new, sorted(old)[1], sum(counts.values()), memory
-        finally:
-            for process in processes:
-                process.kill()
-                process.wait()
+    """Returns the seconds of a restart without and after the load, the requests, and a server's most MB after each half of it."""
+    with Cluster(binary, 0) as old:
+        old.await_answer()
+        memory = [old.load(minutes * 30), old.load(minutes * 30)]
+        with Cluster(binary, 10) as new:
+            new.await_answer()
+            turns = []
+            for _ in range(TURNS):
+                turns.append((new.restart(), old.restart()))
+                # A restart leaves a checkpoint, which must not help the next one.
+                old.load(5)
+        return (*map(statistics.median, zip(*turns)), sum(old.requests.values()), memory)
 
 
 if __name__ == "__main__":
