@@ -7,6 +7,7 @@ Every process has an address of its own in 127.0.0.0/8. Ends with status 1 at th
 differently. Then the data directories and logs stay, and the message says where.
 """
 import base64
+import concurrent.futures
 import http.client
 import json
 import os
@@ -322,9 +323,30 @@ def restart_after_load(servers, client):
     client.start()
     client.must("PUT", "/v1/kv/watched", "new")
     watcher.join()
+    if client.get("/sim/v1/trace?lines=1", port=8400)["recorded"] > 1000:
+        raise Failure("the restarted process has repeated the requests, instead of loading a checkpoint")
     if answers != [(200, "new")]:
         raise Failure("a blocking query did not last through a restart after many requests: %s" % answers)
     wait("the traces are equal after a restart after many requests", lambda: same_trace([*servers, client]))
+
+
+def clock_under_load(servers, client):
+    """Requests don't speed up the cluster's time, and a paused clock doesn't hold them up."""
+    client.must("PUT", "/v1/agent/check/register", '{"Name": "load", "TTL": "3s"}')
+    begin = time.monotonic()
+    client.must("PUT", "/v1/agent/check/pass/load")
+    while client.get("/v1/agent/checks")["load"]["Status"] == "passing":
+        for _ in range(50):
+            client.ask("PUT", "/v1/kv/load", "x")
+    if time.monotonic() - begin < 2.9:
+        raise Failure("under load, a TTL of 3 s ended after %.1f s" % (time.monotonic() - begin))
+    client.must("PUT", "/v1/agent/check/deregister/load")
+    client.ask("PUT", "/sim/v1/clock", '{"mode": "paused"}', port=8400)
+    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+        answers = set(pool.map(lambda one: one.ask("PUT", "/v1/kv/load", "x"), [*servers, client] * 50))
+    client.ask("PUT", "/sim/v1/clock", '{"mode": "running"}', port=8400)
+    if answers != {(200, "true")}:
+        raise Failure("writes failed while the clock was paused: %s" % answers)
 
 
 def kill_all(servers, client, writer):
@@ -568,6 +590,7 @@ def run():
     check_numbers(servers, writer.acknowledged)
     client = client_agent(servers)
     restart_after_load(servers, client)
+    clock_under_load(servers, client)
     count = len(writer.acknowledged)
     writer = Writer(servers, writer.acknowledged)
     wait("writes before the end of all processes", lambda: (len(writer.acknowledged) > count + 50, writer.errors))

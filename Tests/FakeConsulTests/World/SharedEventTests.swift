@@ -35,6 +35,17 @@ struct SharedEventTests {
         expectEqual(worlds[0].cluster.trace.hash, worlds[1].cluster.trace.hash)
     }
 
+    @Test func burstOfRequests_doesNotSpeedUpTheTime() throws {
+        let world = try TestWorld(servers: 3, clients: 1).world, time = world.cluster.now
+        for serial: UInt64 in 1...50 {
+            let request = TestWorld.request("PUT", "/v1/kv/a", "1")
+            try world.apply(.fact(.request(request, RequestID(slot: 0, serial: serial), agent: 3)), at: time)
+        }
+        expect(world.cluster.now <= time + .milliseconds(1))
+        try world.apply(.time, at: time + .milliseconds(1))
+        expect(world.cluster.requests.open.isEmpty)
+    }
+
     @Test func process_thatComesBack_hasTheSameAgent() throws {
         let world = TestWorld(WorldPlan(agents: [try .development("")], seed: 1))
         let joined = SharedEvent.fact(.joined(process: hello("one"), [AgentRecord(world.cluster.agents[0])]))

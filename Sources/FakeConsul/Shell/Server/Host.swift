@@ -236,19 +236,22 @@ extension Host: EventLoop.Core {
     }
 
     /// Finishes clients' requests that only wait for calls between agents, so that clients do not have to wait for
-    /// them. A paused clock advances by the time that this takes. While the clock runs, only calls that take less than
-    /// a tick are finished early.
+    /// them. While the clock runs, that is only possible within the cluster's lead.
     private func settleRequests(at now: Instant) {
-        let includingDelays = hurriedCalls > 0 && clock.isPaused
-        guard world.cluster.machines.messageCount > 0 || includingDelays else { return }
-        world.cluster.settleRequests(
-            within: clock.isPaused ? Self.longestSettling : Self.tick, includingDelays: includingDelays)
-        let ahead = world.cluster.now - clock.time(at: now)
-        if clock.isPaused, ahead > .zero { clock.advance(by: ahead, at: now) }
+        let end = clock.time(at: now) + (clock.isPaused ? Self.longestSettling : Cluster.longestLead)
+        world.cluster.settleRequests(upTo: end, includingDelays: hurriedCalls > 0 && clock.isPaused)
+        keepUpWithCluster(at: now)
     }
 
     private static let longestSettling = Duration.seconds(600)
-    private static let tick = Duration.milliseconds(1)
+
+    /// Advances the clock if the cluster is further ahead than it may be. A paused or slow clock allows no lead,
+    /// because the next request would have to wait until that is over.
+    func keepUpWithCluster(at now: Instant) {
+        let lead = clock.rate ?? 0 < 1 ? .zero : Cluster.longestLead
+        let excess = world.cluster.now - clock.time(at: now) - lead
+        if excess > .zero { clock.advance(by: excess, at: now) }
+    }
 
     func carryOut(_ effect: Effect) {
         guard let effect = ownPart(of: effect) else { return }

@@ -15,7 +15,7 @@ extension World {
             try take(fact)
         }
         // Clients do not wait for calls between agents, as in a world of one process.
-        cluster.settleRequests(within: .milliseconds(1), includingDelays: false)
+        cluster.settleRequests(upTo: time + Cluster.longestLead)
     }
 
     /// Ends leaderships when the world is no longer the only one with its past. Elsewhere, the same leaders may still

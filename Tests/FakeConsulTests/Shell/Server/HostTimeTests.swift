@@ -6,6 +6,22 @@ import Testing
 @testable import FakeConsul
 
 struct HostTimeTests {
+    /// Each write takes 0.8 ms of virtual time. When these added up, a TTL of ten seconds ended after three.
+    @Test func burstOfRequests_doesNotSpeedUpTheTime() throws {
+        let configuration = try AgentConfiguration.development("simulation { servers = 3 clients = 1 }")
+        let host = Host(loop: EventLoop(), plan: WorldPlan(configuration, seed: 1))
+        defer { host.close() }
+        let (start, testbed, begin) = (host.loop.clock.now, Testbed(host), host.now)
+        var statuses: [Int] = []
+        for _ in 0..<50 {
+            testbed.send("PUT", "/v1/kv/key", to: 3, within: .seconds(600)) { statuses.append($0.status) }
+            _ = host.run(upTo: start)
+        }
+        expect(host.world.cluster.now <= max(begin, host.now) + .milliseconds(1))
+        _ = host.run(upTo: host.loop.clock.now + .milliseconds(10))
+        expectEqual(statuses, Array(repeating: 200, count: 50))
+    }
+
     /// At a rate of 20, half a second without a processor is ten seconds of a scenario.
     @Test func simulatedClients_doNotNotice_thatTheProcessWasHeldUp() throws {
         let configuration = try AgentConfiguration.development("simulation { servers = 3 clients = 1 }")

@@ -162,14 +162,23 @@ extension Cluster {
         advance(to: now)
     }
 
-    /// Advances the time, by `limit` at most, until clients' requests are answered or can make no progress.
+    /// How far the cluster may be ahead of a running clock, so that clients need not wait for calls between agents.
+    /// It does not add up from request to request, or TTLs would end early under load.
+    static let longestLead = Duration.milliseconds(1)
+
+    /// Advances the time, to `end` at most, until clients' requests are answered or can make no progress.
     ///
     /// - Parameter includingDelays: true to wait for retries and timeouts as well, such as those without a leader.
-    func settleRequests(within limit: Duration, includingDelays: Bool = false) {
-        let end = now + limit
-        while machines.messageCount > 0 || includingDelays, let next = machines.nextDeadline, next <= end,
-            isRequestMoving(includingDelays: includingDelays)
-        { advance(to: next) }
+    func settleRequests(upTo end: Instant, includingDelays: Bool = false) {
+        while let next = nextStepOfRequests(upTo: end, includingDelays: includingDelays) { advance(to: next) }
+    }
+
+    /// Returns the time to which `settleRequests` would advance first; nil if it has nothing to do.
+    func nextStepOfRequests(upTo end: Instant, includingDelays: Bool = false) -> Instant? {
+        guard machines.messageCount > 0 || includingDelays, let next = machines.nextDeadline, next <= end else {
+            return nil
+        }
+        return isRequestMoving(includingDelays: includingDelays) ? next : nil
     }
 
     /// Returns true if a client's request can make progress. A request cannot while it waits for a blocking query, a

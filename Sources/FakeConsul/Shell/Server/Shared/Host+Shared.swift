@@ -155,6 +155,7 @@ extension Host {
 
     /// Advances the clients of a shared world. Its time passes as part of the common order.
     func run(upTo now: Instant, with sharing: SharingShell) -> Instant? {
+        keepUpWithCluster(at: now)
         let time = clock.time(at: now)
         while let wake = sleepers.takeNext(upTo: time) { wake(true) }
         carryOutEffects()

@@ -118,12 +118,13 @@ final class SharingShell {
                 ?? false)
     }
 
-    /// Lets time pass if something in the world is due. Returns the time of the next event, if this process leads.
+    /// Lets time pass if something in the world is due, or a request can go on. Returns the time of the next event, if
+    /// this process leads.
     func advance(to now: Instant) -> Instant? {
         guard core.leads, !core.order.isTimeUnderWay, let next = host.world.cluster.machines.nextDeadline else {
             return nil
         }
-        if next > now { return next }
+        if next > now, host.world.cluster.nextStepOfRequests(upTo: now + Cluster.longestLead) == nil { return next }
         tell(.worldIsDue)
         return nil
     }
