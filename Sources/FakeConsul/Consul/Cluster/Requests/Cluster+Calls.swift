@@ -125,7 +125,7 @@ extension Cluster {
         switch outcome {
         case .success(let reply):
             measure(caller)
-            respond(with: reply.response(to: caller), to: caller)
+            respond(with: reply.response(to: caller, render: render), to: caller)
         case .failure(let error):
             let error = replyTarget.rewords?(error) ?? error
             respond(with: error, facts: replyTarget.stampsErrors ? ReadFacts(knownLeader: false) : nil, to: caller)
@@ -141,8 +141,14 @@ extension Cluster {
 
     func respond(with reply: Reply, facts: ReadFacts? = nil, to caller: Caller) {
         measure(caller)
-        let reply = caller.agent.bodies.written(reply, for: caller)
-        respond(with: Stamp.response(reply, facts: facts, form: caller.form, agent: caller.agent), to: caller)
+        respond(with: render(reply, facts: facts, for: caller), to: caller)
+    }
+
+    private func render(_ reply: Reply, facts: ReadFacts?, for caller: Caller) -> Response {
+        let reply = caller.agent.bodies.written(reply, for: caller, after: &requests.lastBody)
+        var response = Stamp.response(reply, facts: facts, form: caller.form, agent: caller.agent)
+        response.body = requests.lastBody.share(response.body)
+        return response
     }
 
     func respond(with error: ConsulError, facts: ReadFacts? = nil, to caller: Caller) {

@@ -38,34 +38,38 @@ struct BodyCacheTests {
     }
 
     @Test func sameVersion_isWrittenOnce() {
-        var cache = BodyCache()
-        let texts = [1, 1, 2].map { text(cache.written(reply($0), for: caller())) }
+        var (cache, last) = (BodyCache(), LastBody())
+        let texts = [1, 1, 2].map { text(cache.written(reply($0), for: caller(), after: &last)) }
         expectEqual(texts, ["\"x\"", "\"x\"", "\"x\""])
         expectEqual(counter.writes, 2)
     }
 
     @Test func otherRequest_orOtherForm_isWrittenAnew() {
-        var cache = BodyCache()
-        for caller in [caller(), caller("/v1/y"), caller(pretty: true)] { _ = cache.written(reply(1), for: caller) }
+        var (cache, last) = (BodyCache(), LastBody())
+        for caller in [caller(), caller("/v1/y"), caller(pretty: true)] {
+            _ = cache.written(reply(1), for: caller, after: &last)
+        }
         expectEqual(counter.writes, 3)
     }
 
     @Test func olderVersions_areDropped() {
-        var cache = BodyCache()
-        for version: UInt64 in [1, 2, 1] { _ = cache.written(reply(version), for: caller("/\(version)")) }
+        var (cache, last) = (BodyCache(), LastBody())
+        for version: UInt64 in [1, 2, 1] { _ = cache.written(reply(version), for: caller("/\(version)"), after: &last) }
         expectEqual(counter.writes, 3)
     }
 
     @Test func replyWithoutVersion_isLeftAlone() {
-        var cache = BodyCache()
-        expect(text(cache.written(reply(nil), for: caller())) == nil)
+        var (cache, last) = (BodyCache(), LastBody())
+        expect(text(cache.written(reply(nil), for: caller(), after: &last)) == nil)
         expectEqual(counter.writes, 0)
     }
 
     @Test func memory_isLimited() {
-        var cache = BodyCache()
-        for number in 0..<20 { _ = cache.written(reply(1, size: 1 << 20 - 100), for: caller("/\(number)")) }
-        _ = cache.written(reply(1, size: 1 << 20 - 100), for: caller("/0"))
+        var (cache, last) = (BodyCache(), LastBody())
+        for number in 0..<20 {
+            _ = cache.written(reply(1, size: 1 << 20 - 100), for: caller("/\(number)"), after: &last)
+        }
+        _ = cache.written(reply(1, size: 1 << 20 - 100), for: caller("/0"), after: &last)
         expectEqual(counter.writes, 21)
     }
 

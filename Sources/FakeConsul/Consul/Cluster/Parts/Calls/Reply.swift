@@ -142,11 +142,10 @@ final class SharedReply {
         return SharedReply(reply, facts: facts)
     }
 
-    func response(to caller: Caller) -> Response {
+    func response(to caller: Caller, render: (Reply, ReadFacts?, Caller) -> Response) -> Response {
         let (form, agent) = (caller.form, caller.agent)
         if let known = rendered.first(where: { $0.form == form && $0.agent == agent.number }) { return known.response }
-        let reply = agent.bodies.written(reply, for: caller)
-        let response = Stamp.response(reply, facts: facts, form: form, agent: agent)
+        let response = render(reply, facts, caller)
         rendered.append((form, agent.number, response))
         return response
     }
@@ -177,6 +176,30 @@ struct ServiceLookup {
     }
 }
 
+/// The last large body that an agent has sent. Thousands of agents often send the same, which then needs memory once.
+struct LastBody {
+    private var bytes: [UInt8] = []
+
+    /// Returns an equal array, which shares its memory with the last one if possible.
+    mutating func share(_ body: [UInt8]) -> [UInt8] {
+        guard (1 << 10..<16 << 20).contains(body.count) else { return body }
+        let isSame = body.withUnsafeBytes { new in bytes.withUnsafeBytes { Self.areEqual(new, $0) } }
+        if !isSame { bytes = body }
+        return bytes
+    }
+
+    /// Compares eight bytes at a time; `==` takes one.
+    private static func areEqual(_ a: UnsafeRawBufferPointer, _ b: UnsafeRawBufferPointer) -> Bool {
+        guard a.count == b.count else { return false }
+        return a.baseAddress == b.baseAddress
+            || stride(from: 0, to: a.count, by: 8).allSatisfy { start in
+                let offset = min(start, a.count - 8)
+                return a.loadUnaligned(fromByteOffset: offset, as: UInt64.self)
+                    == b.loadUnaligned(fromByteOffset: offset, as: UInt64.self)
+            }
+    }
+}
+
 /// The JSON of an agent's recent answers. While the data has not changed, an equal request gets the same bytes.
 struct BodyCache {
     private static let capacity = 4 << 20
@@ -192,7 +215,7 @@ struct BodyCache {
     private var size = 0
 
     /// Returns the reply with its body written, from the cache if possible. Replies without a version are not cached.
-    mutating func written(_ reply: Reply, for caller: Caller) -> Reply {
+    mutating func written(_ reply: Reply, for caller: Caller, after last: inout LastBody) -> Reply {
         guard let version = reply.version, case .json(let write) = reply.body, !reply.isLate(in: caller.form) else {
             return reply
         }
@@ -202,7 +225,7 @@ struct BodyCache {
         if let known = bodies[key] {
             bytes = known
         } else {
-            bytes = JSONWriter.body(caller.form, caller.agent.identity.release, write)
+            bytes = last.share(JSONWriter.body(caller.form, caller.agent.identity.release, write))
             keep(bytes, for: key)
         }
         var reply = reply

@@ -23,6 +23,7 @@ struct RequestBook {
     private(set) var internalCount: UInt64 = 0
     /// The agents that have streamed a response.
     var streamingAgents: Set<Int> = []
+    var lastBody = LastBody()
 
     /// Returns the ID for a request of an agent itself.
     mutating func takeInternalID() -> RequestID {
