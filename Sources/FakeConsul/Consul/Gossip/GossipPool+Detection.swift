@@ -9,6 +9,7 @@ extension GossipPool {
     /// Numbers the components of the members' graph. Two members are linked if they hear each other and one knows the
     /// other. Contact is transitive, because members probe for each other and pass gossip on.
     mutating func formComponents() {
+        passes += 1
         for id in circles.keys {
             guard let members = circles[id]?.members else { continue }
             var rest: [Int] = []
@@ -18,6 +19,15 @@ extension GossipPool {
             let isWhole = connect(rest)
             circles[id]?.isWhole = isWhole
         }
+    }
+
+    /// Updates the components after a member has come back. One of the crowd takes that of a peer until the next round.
+    mutating func formComponents(after member: Int) {
+        guard participants[member].isInCrowd else { return formComponents() }
+        let peer = circle(of: member).members.first { other in
+            other != member && isGossiping(other) && participants[other].knowsCircle && areLinked(member, other)
+        }
+        participants[member].component = peer.map { participants[$0].component } ?? member
     }
 
     /// Numbers the components of members of one circle. Returns true if there is only one.
@@ -59,17 +69,27 @@ extension GossipPool {
 
     /// Updates the views after a change of contact: schedules the detection of members that are out of reach, and the
     /// return of those that are back.
-    ///
-    /// - Parameter resumed: a member that was frozen until now. Messages to it were not lost.
-    mutating func reconcile(at now: Instant, resumed: Int? = nil) {
+    mutating func reconcile(at now: Instant) {
         formComponents()
         for members in components() {
-            if let resumed, members.contains(resumed) { catchUp(resumed, with: members, at: now) }
-            scheduleReunions(among: members, resumed: resumed, at: now)
+            for member in members where resumedMembers.contains(member) { catchUp(member, with: members, at: now) }
+            scheduleReunions(among: members, at: now)
             scheduleEntries(among: members, at: now)
             detectMissing(by: members.filter { participants[$0].knowsCircle }, at: now)
         }
+        resumedMembers = []
     }
+
+    /// Reconciles after a member's change. Changes in the crowd wait for the next round, so that thousands of them
+    /// cost no more than one.
+    mutating func reconcile(after member: Int, at now: Instant) {
+        guard participants[member].isInCrowd else { return reconcile(at: now) }
+        if !isRoundScheduled { queue.schedule(at: now + Self.roundInterval, .round) }
+        isRoundScheduled = true
+    }
+
+    /// Consul's default `gossip_interval`.
+    private static let roundInterval = Duration.milliseconds(200)
 
     private func components() -> [[Int]] {
         var groups: [[Int]] = []
@@ -99,7 +119,7 @@ extension GossipPool {
         }
     }
 
-    private mutating func scheduleReunions(among members: [Int], resumed: Int?, at now: Instant) {
+    private mutating func scheduleReunions(among members: [Int], at now: Instant) {
         var lost: [(observer: Int, subject: Int, view: View)] = []
         for observer in members where participants[observer].knowsCircle && !participants[observer].views.isEmpty {
             for subject in participants[observer].views.keys.sorted() where subject != observer {
@@ -118,7 +138,7 @@ extension GossipPool {
         guard !lost.isEmpty else { return }
         let reunion = now + delayOfReunion(lost.map(\.view), at: now)
         for (observer, subject, _) in lost {
-            let isResumed = resumed == observer || resumed == subject
+            let isResumed = resumedMembers.contains(observer) || resumedMembers.contains(subject)
             let due =
                 isResumed ? now + GossipDelay.resume.draw(&random) : reunion + random.duration(upTo: .milliseconds(400))
             schedule(.alive, of: subject, seenBy: observer, at: due, because: .contact, now: now)
@@ -163,19 +183,25 @@ extension GossipPool {
     mutating func detectMissing(by observers: [Int], at now: Instant) {
         guard let first = observers.first else { return }
         let followed = observers.filter { !participants[$0].isInCrowd }
+        var censuses: [Int: Census] = [:]
         for subject in circle(of: first).members where !canTalk(first, subject) {
             let isInCrowd = participants[subject].isInCrowd
             let searching = (isInCrowd ? followed : observers).filter { needsDetection(subject, by: $0, at: now) }
             guard !searching.isEmpty, !isDetecting(of: subject, by: searching) else { continue }
-            detect(subject, by: searching, and: isInCrowd ? observers.count - followed.count : 0, at: now)
+            for observer in searching where censuses[observer] == nil {
+                censuses[observer] = census(by: observer, at: now)
+            }
+            let crowd = isInCrowd ? observers.count - followed.count : 0
+            detect(subject, by: searching, searching.compactMap { censuses[$0] }, and: crowd, at: now)
         }
     }
 
     private func needsDetection(_ subject: Int, by observer: Int, at now: Instant) -> Bool {
         guard [.alive, .leaving].contains(status(of: subject, seenBy: observer)) else { return false }
-        guard let step = participants[observer].views[subject]?.step else { return true }
+        guard let view = participants[observer].views[subject], let step = view.step else { return true }
         guard case .suspicion(let begin, _) = step.cause else { return false }
-        return now < begin
+        // Each new detection draws a later first probe. A series of failures must not put that off for ever.
+        return now < begin && now < view.since + timings.longestFirstProbe + timings.probeInterval
     }
 
     /// If some of the observers are gone, the others need longer.
@@ -188,14 +214,24 @@ extension GossipPool {
         }
     }
 
-    /// - Parameter crowd: the number of other members that probe the subject.
-    private mutating func detect(_ subject: Int, by observers: [Int], and crowd: Int, at now: Instant) {
-        var probed = observers.map { probedMembers(of: $0) }
-        probed += Array(repeating: probed[0], count: crowd)
-        let probes = probed.map { random.duration(upTo: timings.probeInterval * max(1, $0)) }.sorted()
-        // A random order of probes would sometimes take much longer, but measurements never showed that.
-        let begin = now + min(probes[0], timings.probeInterval * 3) + timings.probeInterval
-        let end = begin + timings.suspicion(probes: probes, known: knownMembers(of: observers[0], at: now))
+    /// - Parameters:
+    ///   - censuses: one for each observer.
+    ///   - crowd: the number of other members that probe the subject.
+    private mutating func detect(
+        _ subject: Int, by observers: [Int], _ censuses: [Census], and crowd: Int, at now: Instant
+    ) {
+        let cycles = censuses.map { timings.probeInterval * max(1, $0.probed) }
+        var probes = cycles.map { random.duration(upTo: $0) }
+        // Only the first probes of the crowd count. The gaps between them are distributed exponentially.
+        var last = Duration.zero
+        for earlier in 0..<min(crowd, max(1, timings.suspicionMultiplier)) {
+            let gap = naturalLogarithm(Double(1 << 32) / Double(random.below(1 << 32) + 1))
+            last += cycles[0] * (gap / Double(crowd - earlier))
+            probes.append(last)
+        }
+        probes.sort()
+        let begin = now + min(probes[0], timings.longestFirstProbe) + timings.probeInterval
+        let end = begin + timings.suspicion(probes: probes, known: censuses[0].known)
         // The first observer whose suspicion times out tells the others.
         let teller = random.pick(from: observers)
         for observer in observers {
@@ -207,22 +243,17 @@ extension GossipPool {
         }
     }
 
-    private func probedMembers(of observer: Int) -> Int {
-        circleSize(of: observer) - 1
-            - participants[observer].views.values.count { view in view.status != .alive && view.status != .leaving }
-    }
+    /// The number of other members that an observer probes, and the number that memberlist counts. The latter includes
+    /// those that failed or left recently.
+    private typealias Census = (probed: Int, known: Int)
 
-    /// Returns the number of members that memberlist counts, including those that failed or left recently.
-    private func knownMembers(of observer: Int, at now: Instant) -> Int {
-        circleSize(of: observer)
-            - participants[observer].views.values.count { view in
-                switch view.status {
-                case .alive, .leaving: false
-                case .none: true
-                case .failed, .left: now - view.since >= timings.gossipToTheDead
-                }
-            }
+    private func census(by observer: Int, at now: Instant) -> Census {
+        let size = circle(of: observer).members.count
+        var census = (probed: size - 1, known: size)
+        for view in participants[observer].views.values where view.status != .alive && view.status != .leaving {
+            census.probed -= 1
+            if view.status == .none || now - view.since >= timings.gossipToTheDead { census.known -= 1 }
+        }
+        return census
     }
-
-    private func circleSize(of member: Int) -> Int { circle(of: member).members.count }
 }

@@ -25,18 +25,25 @@ extension GossipPool {
         let isAlone = circle(of: member).members.count == 1
         participants[member].knowsCircle = isAlone
         // Nothing changes for the others if they don't know the member.
-        if isAlone { participants[member].component = member } else { reconcile(at: now) }
+        if isAlone { participants[member].component = member } else { reconcile(after: member, at: now) }
     }
 
-    /// Makes a member of the crowd one whose views are simulated, because somebody reads them.
+    /// Makes a member of the crowd one whose views are simulated, because a client reads them. It takes over the views
+    /// of a followed peer, so it learns of a recent death no sooner than that peer.
     mutating func follow(_ member: Int, at now: Instant) {
         guard isKnown(member), participants[member].isInCrowd, let circle = participants[member].circle else { return }
-        for subject in self.circle(of: member).members where participants[subject].isInCrowd {
-            let status = status(of: subject, seenBy: member)
-            if status != .alive { participants[member].views[subject] = View(status: status, since: now) }
-        }
+        let peer = self.circle(of: member).followed.first { canTalk($0, member) && participants[$0].knowsCircle }
+        let crowd = self.circle(of: member).members.filter { $0 != member && participants[$0].isInCrowd }
+        let seen = participants[member].knowsCircle ? crowd.map { status(of: $0, seenBy: peer ?? member) } : []
+        reconcile(after: member, at: now)
         participants[member].isInCrowd = false
         circles[circle]?.merge(Circle(members: [], followed: [member]))
+        for (subject, status) in zip(crowd, seen) {
+            let view = peer.flatMap { participants[$0].views[subject] }, since = view?.since ?? now
+            if status != .alive { set(status, of: subject, seenBy: member, at: since) }
+            guard let step = view?.step else { continue }
+            schedule(step.status, of: subject, seenBy: member, at: step.due, because: step.cause, now: since)
+        }
     }
 
     /// Schedules a member's join to the pool of another one. Returns the time at which they will know each other.
@@ -56,21 +63,23 @@ extension GossipPool {
         guard isKnown(member) else { return }
         forgetAll(of: member)
         participants[member].condition = .dead
-        reconcile(at: now)
+        reconcile(after: member, at: now)
     }
 
     mutating func froze(_ member: Int, at now: Instant) {
         guard isKnown(member), participants[member].condition == .running else { return }
         participants[member].condition = .frozen
         for subject in participants[member].views.keys.sorted() { cancelStep(of: member, about: subject) }
-        reconcile(at: now)
+        reconcile(after: member, at: now)
     }
 
     mutating func resumed(_ member: Int, at now: Instant) {
         guard isKnown(member), participants[member].condition == .frozen else { return }
         participants[member].condition = .running
         if participants[member].isLeaving { finishLeaving(of: member, seenBy: member, at: now) }
-        reconcile(at: now, resumed: member)
+        resumedMembers.insert(member)
+        formComponents(after: member)
+        reconcile(after: member, at: now)
     }
 
     /// Notes that links have changed.
@@ -124,7 +133,7 @@ extension GossipPool {
     mutating func hasLeft(_ member: Int, at now: Instant) {
         participants[member].hasLeft = true
         participants[member].isLeaving = false
-        reconcile(at: now)
+        reconcile(after: member, at: now)
     }
 
     /// Makes a member announce that another one has left, which is then forgotten if `prune` is true. Does nothing if
@@ -145,11 +154,9 @@ extension GossipPool {
 
     /// Makes a dead member count as left instead of failed, once its observer notices.
     private mutating func markLeaving(_ subject: Int, seenBy observer: Int, at now: Instant) {
-        guard let view = participants[observer].views[subject], let step = view.step, view.status == .alive else {
-            return
-        }
+        guard let view = participants[observer].views[subject], view.step != nil, view.status == .alive else { return }
         participants[observer].views[subject]?.status = .leaving
-        participants[observer].views[subject]?.step = Step(cause: step.cause, status: .left, event: step.event)
+        participants[observer].views[subject]?.step?.status = .left
         tell(.leaving, of: subject, to: observer)
     }
 }
@@ -159,14 +166,14 @@ extension GossipPool {
 extension GossipPool {
     mutating func meet(_ member: Int, _ contact: Int, at now: Instant) {
         guard isGossiping(member), isGossiping(contact), !silence.contains(member, contact) else {
-            return reconcile(at: now)
+            return reconcile(after: member, at: now)
         }
         if participants[member].circle != participants[contact].circle {
             if welcome(member, by: contact, at: now) { return }
             mergeCircles(of: member, and: contact, at: now)
         }
         for one in [contact, member] where !participants[one].knowsCircle { enter(one, at: now) }
-        reconcile(at: now)
+        reconcile(after: member, at: now)
     }
 
     /// Adds a member without others to a circle in which all can talk to each other. There is nothing to reconcile, so
@@ -213,12 +220,12 @@ extension GossipPool {
         if let entry = participants[member].entry { queue.cancel(entry) }
         participants[member].entry = nil
         participants[member].knowsCircle = true
-        formComponents()
+        formComponents(after: member)
         for other in watchers(of: member, in: circle(of: member)) where other != member {
             introduce(other, to: member, at: now)
             greet(member, by: other, at: now)
         }
-        reconcile(at: now)
+        reconcile(after: member, at: now)
     }
 
     /// Lets an observer see a member again that it took for dead.
@@ -275,17 +282,18 @@ extension GossipPool {
 
     /// A member exchanges its state with another one at regular times, the first of which is random.
     private mutating func scheduleClaim(of member: Int, at now: Instant) {
-        let due = now + timings.exchangeInterval + random.duration(upTo: timings.exchangeInterval)
+        let interval = GossipTimings.exchangeInterval(members: circle(of: member).members.count)
+        let due = now + interval + random.duration(upTo: interval)
         participants[member].entry = queue.schedule(at: due, .claim(member))
     }
 
     mutating func claim(_ member: Int, at now: Instant) {
         guard participants[member].condition == .running else { return scheduleClaim(of: member, at: now) }
         (participants[member].entry, participants[member].isRefused) = (nil, false)
-        formComponents()
+        formComponents(after: member)
         for other in watchers(of: member, in: circle(of: member)) where other != member {
             greet(member, by: other, at: now)
         }
-        reconcile(at: now)
+        reconcile(after: member, at: now)
     }
 }

@@ -31,7 +31,8 @@ struct GossipPool: Sendable {
         }
 
         let cause: Cause
-        let status: Member.Status
+        var status: Member.Status
+        let due: Instant
         let event: EventID
     }
 
@@ -46,8 +47,8 @@ struct GossipPool: Sendable {
         var hasLeft = false
         /// True while the others refuse the member, because they know its name with another address.
         var isRefused = false
-        /// True for a member of a very large pool whose views nobody reads. Two such members see each other as they
-        /// are, without delay and without news, so the cost of a pool doesn't grow with the square of its size.
+        /// True for a member of a large pool whose views nobody reads. Two such members see each other as they are,
+        /// without delay and without news, so the cost of a pool doesn't grow with the square of its size.
         var isInCrowd = false
         /// The member's component. Members of the same one can talk to each other, if only through others.
         var component = 0
@@ -89,6 +90,8 @@ struct GossipPool: Sendable {
         /// A refused member tells its address again.
         case claim(Int)
         case reap(observer: Int, subject: Int)
+        /// The pool reconciles all that has happened to members of the crowd since the last round.
+        case round
     }
 
     var timings: GossipTimings
@@ -102,6 +105,11 @@ struct GossipPool: Sendable {
     var queue = EventQueue<Event>()
     /// The members that a member ignores, by its number.
     var strangers: [Int: Set<Int>] = [:]
+    /// The members that were frozen at the last reconciliation, and run again. Messages to them were not lost.
+    var resumedMembers: Set<Int> = []
+    var isRoundScheduled = false
+    /// The number of times that the pool has looked at all its members. Tests hold it against the pool's size.
+    var passes = 0
     private var news: [News] = []
 
     init(timings: GossipTimings, random: SeededRandom) {
@@ -166,6 +174,9 @@ struct GossipPool: Sendable {
                 meet(member, contact, at: deadline)
             case .claim(let member): claim(member, at: deadline)
             case .reap(let observer, let subject): set(.none, of: subject, seenBy: observer, at: deadline)
+            case .round:
+                isRoundScheduled = false
+                reconcile(at: deadline)
             }
         }
     }
@@ -258,10 +269,12 @@ extension GossipPool {
         _ status: Member.Status, of subject: Int, seenBy observer: Int, at due: Instant, because cause: Step.Cause,
         now: Instant
     ) {
+        let since = participants[observer].views[subject]?.since ?? now
         cancelStep(of: observer, about: subject)
         let event = queue.schedule(at: due, .step(observer: observer, subject: subject))
-        let view = View(status: self.status(of: subject, seenBy: observer), since: now)
-        participants[observer].views[subject, default: view].step = Step(cause: cause, status: status, event: event)
+        let view = View(status: self.status(of: subject, seenBy: observer), since: since)
+        participants[observer].views[subject, default: view].step = Step(
+            cause: cause, status: status, due: due, event: event)
     }
 
     mutating func cancelStep(of observer: Int, about subject: Int) {
@@ -281,7 +294,8 @@ extension GossipPool {
             hasLeft(subject, at: now)
         } else if step.status != .alive, canTalk(observer, subject) {
             // A leaving member has no reason to object. Large pools don't check that anew for each of its observers.
-            if participants.count <= Self.mostCheckedAnew || !participants[subject].isLeaving { reconcile(at: now) }
+            guard participants.count <= Self.mostCheckedAnew || !participants[subject].isLeaving else { return }
+            reconcile(after: participants[observer].isInCrowd ? observer : subject, at: now)
         }
     }
 

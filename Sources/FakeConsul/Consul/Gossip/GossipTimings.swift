@@ -13,9 +13,6 @@ struct GossipTimings: Equatable, Sendable {
     var reconnectInterval = Duration.seconds(30)
     /// How long after its failure a member can't return with another address.
     var reclaimTime = Duration.seconds(30)
-    /// The interval at which a member exchanges its whole state with another one. Real pools of more than 32 members
-    /// take longer (memberlist's `pushPullScale`); this one does not.
-    var exchangeInterval = Duration.seconds(30)
     /// How long a failed member is remembered.
     var reconnectTimeout = Duration.seconds(72 * 3600)
     /// How long a member that left is remembered.
@@ -32,6 +29,16 @@ struct GossipTimings: Equatable, Sendable {
     static let wan = GossipTimings(
         probeInterval: .seconds(5), suspicionMultiplier: 6, gossipToTheDead: .seconds(60),
         gossipSpread: .milliseconds(900))
+
+    /// The longest time until a dead member is first probed. A random order of probes would sometimes take much longer,
+    /// but measurements never showed that.
+    var longestFirstProbe: Duration { probeInterval * 3 }
+
+    /// Returns the interval at which a member exchanges its whole state with another one. It grows by 30 seconds with
+    /// each doubling beyond 32 members (memberlist's `pushPullScale`).
+    static func exchangeInterval(members: Int) -> Duration {
+        .seconds(30) * (1 + Int.bitWidth - ((max(1, members) - 1) / 32).leadingZeroBitCount)
+    }
 
     /// Returns how long gossip takes to spread if a member tells `nodes` others in each interval.
     func gossipSpread(every interval: Duration, to nodes: Int, insteadOf standard: Duration) -> Duration {

@@ -119,7 +119,6 @@ struct MemberCheckpoint: BinaryRecord {
 extension GossipPool {
     /// The members by their numbers. Nil while anything but suspicions is under way.
     var checkpoint: [MemberCheckpoint]? {
-        let deadlines = queue.deadlines
         var members: [MemberCheckpoint] = []
         for one in participants {
             let isSettled = one.condition == .dead || one.knowsCircle && !one.isLeaving && !one.hasLeft
@@ -129,7 +128,7 @@ extension GossipPool {
                 var saved = MemberCheckpoint.View(status: view.status, since: view.since)
                 if let step = view.step {
                     guard case .suspicion(let from, let observers) = step.cause else { return nil }
-                    (saved.next, saved.due) = (step.status, deadlines[step.event])
+                    (saved.next, saved.due) = (step.status, step.due)
                     (saved.suspectedFrom, saved.observers) = (from, observers)
                 }
                 member.views[subject] = saved

@@ -67,6 +67,72 @@ struct GossipCrowdTests {
         expectEqual(harness.status(40, by: 20), .alive)
     }
 
+    @Test func follower_learnsOfARecentDeath_withTheOthers() {
+        var (harness, _) = pool(200)
+        harness.fact { $0.stopped(40, at: $1) }
+        harness.run(.seconds(1))
+        harness.fact { $0.follow(20, at: $1) }
+        expectEqual(harness.status(40, by: 20), .alive)
+        harness.run(.seconds(60))
+        let times = harness.times(of: 40, .failed, by: [0, 20])
+        expect(times.count == 2 && times[1] - times[0] <= 0.35)
+        expectEqual(harness.status(40, by: 20), .failed)
+        harness.run(.seconds(73 * 3600))
+        expectEqual(harness.status(40, by: 20), Member.Status.none)
+    }
+
+    @Test(arguments: [false, true]) func massOutage_needsAsFewPasses_atAnySize(isPause: Bool) {
+        let passes = [200, 800].map { count in
+            var (harness, _) = pool(count)
+            let victims = count / 2..<count
+            harness.fact { pool, now in
+                for member in victims { isPause ? pool.froze(member, at: now) : pool.stopped(member, at: now) }
+            }
+            harness.run(.seconds(60))
+            expect(victims.allSatisfy { harness.status($0, by: 1) == .failed })
+            harness.fact { pool, now in
+                for member in victims where isPause { pool.resumed(member, at: now) }
+                for member in victims where !isPause {
+                    pool.started(member, at: now)
+                    pool.joined(member, to: 0, at: now)
+                }
+            }
+            harness.run(.seconds(2))
+            for member in [0, 1, 3, count - 1] { expect(harness.pool.seesAll(member)) }
+            return harness.pool.passes
+        }
+        expect(passes.allSatisfy { $0 < 10 })
+    }
+
+    /// Whatever has happened to whom, a pool without faults becomes whole again.
+    @Test(arguments: 1...10 as ClosedRange<UInt64>) func randomFacts_leaveNoWrongView(seed: UInt64) {
+        var (harness, _) = pool(40)
+        var random = SeededRandom(seed: seed)
+        func revive(_ member: Int) {
+            harness.fact { pool, now in
+                guard pool.participants[member].condition == .dead else { return pool.resumed(member, at: now) }
+                pool.started(member, at: now)
+                let contact = (0..<40).first { $0 != member && pool.isGossiping($0) }
+                if let contact { pool.joined(member, to: contact, at: now) }
+            }
+        }
+        for _ in 0..<200 {
+            let member = Int(random.below(40))
+            switch random.below(10) {
+            case 0, 1: harness.fact { $0.stopped(member, at: $1) }
+            case 2: harness.fact { $0.froze(member, at: $1) }
+            case 3: harness.fact { if member % 4 == 0 { $0.follow(member, at: $1) } }
+            case 4: harness.split(member % 2 == 0 ? [] : [Array(0..<member), Array(member..<40)])
+            default: revive(member)
+            }
+            harness.run(random.duration(upTo: member < 30 ? .milliseconds(100) : .seconds(20)))
+        }
+        harness.split([])
+        for member in 0..<40 { revive(member) }
+        harness.run(.seconds(120))
+        expectEqual((0..<40).filter { !harness.pool.seesAll($0) }, [])
+    }
+
     @Test func halves_meetAgain() {
         var (harness, _) = pool(300)
         harness.split([Array(0..<150), Array(150..<300)])

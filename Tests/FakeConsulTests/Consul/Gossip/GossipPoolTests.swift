@@ -6,6 +6,15 @@ import Testing
 @testable import FakeConsul
 
 struct GossipPoolTests {
+    @Test func seriesOfDeaths_doesNotHideTheFirst() {
+        var harness = GossipHarness(60)
+        for member in (10..<60).reversed() {
+            harness.fact { $0.stopped(member, at: $1) }
+            harness.run(.milliseconds(500))
+        }
+        expectEqual(harness.status(59, by: 0), .failed)
+    }
+
     @Test func healthyPool_hasNothingToDo() {
         var pool = GossipHarness(100)
         expect(pool.pool.nextDeadline == nil)

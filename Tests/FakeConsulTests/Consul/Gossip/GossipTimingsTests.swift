@@ -6,6 +6,11 @@ import Testing
 @testable import FakeConsul
 
 struct GossipTimingsTests {
+    @Test func exchangeInterval_growsWithEachDoubling() {
+        let intervals = [1, 32, 33, 64, 65, 10_000].map(GossipTimings.exchangeInterval)
+        expectEqual(intervals, [30, 30, 60, 60, 90, 300].map { Duration.seconds($0) })
+    }
+
     @Test(arguments: [(1, 0), (2, 0.693_147_180_6), (3, 1.098_612_288_7), (10, 2.302_585_093), (1000, 6.907_755_279)])
     func logarithm_isThatOfMathematics(value: Double, logarithm: Double) {
         expect(abs(naturalLogarithm(value) - logarithm) < 1e-9)

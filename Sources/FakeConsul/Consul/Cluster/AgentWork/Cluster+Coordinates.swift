@@ -97,12 +97,13 @@ extension Cluster {
     }
 
     /// Schedules updates from agents whose coordinates are missing in the catalog.
-    func reviewCoordinates(of nodes: Set<String>?, by leader: Agent) {
+    func reviewCoordinates(of nodes: [String]?, by leader: Agent) {
         guard let store = leader.server?.store else { return }
-        for agent in agents
-        where agent.identity.datacenter == leader.identity.datacenter && links[agent.machine] != .dead
-            && nodes?.contains(agent.identity.nodeName) ?? true
-        { agent.coordinates?.review(store.coordinates) }
+        let numbers = nodes?.flatMap { agentsByNode[CatalogKey.of($0)] ?? [] }.sorted()
+        for agent in numbers?.map({ agents[$0] }) ?? agents
+        where agent.identity.datacenter == leader.identity.datacenter && links[agent.machine] != .dead {
+            agent.coordinates?.review(store.coordinates)
+        }
     }
 
     /// Adds a coordinate to the next batch. It replaces an older one of the same node.
@@ -150,12 +151,12 @@ final class CoordinateReview: LeaderDuty {
     func begin() { review(nil) }
 
     /// - Parameter nodes: the nodes whose coordinates may be lost; nil for all.
-    private func review(_ nodes: Set<String>?) { leader.cluster.reviewCoordinates(of: nodes, by: leader.agent) }
+    private func review(_ nodes: [String]?) { leader.cluster.reviewCoordinates(of: nodes, by: leader.agent) }
 
     func applied(_ command: Command, _ result: CommandResult) {
         switch command {
-        case .deregister(let command) where command.serviceID.isEmpty && command.checkID.isEmpty: begin()
-        case .coordinates(let updates): review(Set(updates.map(\.node)))
+        case .deregister(let command) where command.serviceID.isEmpty && command.checkID.isEmpty: review([command.node])
+        case .coordinates(let updates): review(updates.map(\.node))
         default: break
         }
     }

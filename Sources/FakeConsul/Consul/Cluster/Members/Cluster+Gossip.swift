@@ -2,13 +2,15 @@
 
 /// Passes facts about processes and links to the gossip pools, and the resulting news to the agents.
 extension Cluster {
-    /// Updates the pools after a change of links or processes.
-    func reviewGossip() {
+    /// Updates the pools after a change of links or processes, or of only one agent's process.
+    func reviewGossip(at changed: Agent?) {
         for agent in serverAgents { takeUsage(of: agent) }
-        let started = agents.filter { followProcess(of: $0) }
-        if !started.isEmpty { noteStrangers() }
-        let silence = silence
-        gossip.inAll { [now] in $0.linksChanged(silence, at: now) }
+        let started = (changed.map { [$0] } ?? agents).filter { followProcess(of: $0) }
+        if !started.isEmpty { noteStrangers(after: started) }
+        if changed == nil {
+            let silence = silence
+            gossip.inAll { [now] in $0.linksChanged(silence, at: now) }
+        }
         for agent in started {
             join(agent, wan: false)
             if agent.identity.isServer { join(agent, wan: true) }
@@ -61,7 +63,7 @@ extension Cluster {
         // Servers would also need their new address in the Raft group.
         let isElsewhere = !agent.identity.isServer && before.map { $0.address != address } ?? false
         if agents.count <= Self.mostFollowed { agent.isFollowed = true }
-        let isInCrowd = !agent.isFollowed && agents.count > Self.mostViews
+        let isInCrowd = before == nil && !agent.isFollowed && isCrowded(agent.identity.datacenter)
         gossip.inPools(of: agent) { [now] pool in
             pool.started(number, elsewhere: isElsewhere, inCrowd: isInCrowd, at: now)
         }
@@ -70,14 +72,19 @@ extension Cluster {
 
     /// The largest number of agents that all log and count the news of their gossip pool.
     private static let mostFollowed = 100
-    /// The largest number of agents with which each agent's view of each other one is simulated.
-    private static let mostViews = 1_000
+
+    /// Returns true if there are too many agents to simulate each one's view of each other one.
+    private func isCrowded(_ datacenter: String) -> Bool {
+        if requests.meetsProcesses { return false }
+        return agents.count > 1_000
+            || !agents.lazy.filter { $0.identity.datacenter == datacenter }.dropFirst(128).isEmpty
+    }
 
     /// Makes a client agent of a large cluster log and count the news of its gossip pool, because somebody reads that.
     func follow(_ agent: Agent) {
         guard !agent.isFollowed else { return }
         agent.isFollowed = true
-        gossip.inLAN(of: agent) { [now] in $0.follow(agent.number, at: now) }
+        gossip(of: agent) { $0.follow(agent.number, at: $1) }
         agent.metrics.joined("lan", times: memberCount(seenBy: agent) - 1, at: agent.startedAt)
     }
 
@@ -135,9 +142,9 @@ extension Cluster {
 
     /// Tells the pools which members each agent ignores, because their addresses are not in its allowed networks
     /// (`serf_lan_allowed_cidrs`, `serf_wan_allowed_cidrs`). They still see the agent, and can call it.
-    private func noteStrangers() {
+    private func noteStrangers(after started: [Agent]) {
         let areKnown = !gossip.wan.strangers.isEmpty || gossip.lan.values.contains { !$0.strangers.isEmpty }
-        for observer in agents {
+        for observer in areKnown ? agents : started {
             let settings = observer.configuration.join
             if settings.lanAllowed == nil, settings.wanAllowed == nil, !areKnown { continue }
             for (wan, allowed) in [(false, settings.lanAllowed ?? []), (true, settings.wanAllowed ?? [])] {

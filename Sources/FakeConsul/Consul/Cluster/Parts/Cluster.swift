@@ -19,6 +19,8 @@ final class Cluster {
 
     private(set) var agents: [Agent] = []
     private(set) var serverAgents: [Agent] = []
+    /// Agent numbers by the catalog's key of their node name. Several datacenters can have the same name.
+    private(set) var agentsByNode: [KVKey: [Int]] = [:]
     /// Agent numbers by Raft server ID. Changed by `Processes`.
     var agentsByServerID: [ServerID: Int] = [:]
     /// The states after the latest entries, for the servers that apply them later. Changed by `Consensus`.
@@ -102,6 +104,7 @@ final class Cluster {
     func add(_ agent: Agent) {
         precondition(agent.number == agents.count, "agent \(agent.number) added as number \(agents.count)")
         agents.append(agent)
+        agentsByNode[CatalogKey.of(agent.identity.nodeName), default: []].append(agent.number)
         if agent.identity.isServer { serverAgents.append(agent) }
     }
 

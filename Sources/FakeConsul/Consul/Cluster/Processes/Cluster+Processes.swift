@@ -10,7 +10,7 @@ extension Cluster {
         forget(agent)
         rpc.processEnded(agent)
         effects.append(.refuseConnections(agent: agent.number))
-        topologyChanged()
+        topologyChanged(at: agent)
     }
 
     /// Ends an agent's process like SIGTERM without a leave. `proceed` is called just before.
@@ -40,7 +40,7 @@ extension Cluster {
             let isFixed = !agent.identity.isServer && !agent.configuration.identity.nodeID.isEmpty
             if !isFixed, !hasNewID { agent.identity.nodeID = random.uuid() }
             effects.append(.wipe(agent: agent.number))
-            forgetBodies()
+            if agent.identity.isServer { forgetBodies() }
         } else if let server = agent.server {
             durable.raft = server.raft.durable
             durable.state = server.snapshotState
@@ -57,7 +57,7 @@ extension Cluster {
         note(.process(agent: agent.number, .running))
         effects.append(.acceptConnections(agent: agent.number))
         startProcess(of: agent, plan)
-        topologyChanged()
+        topologyChanged(at: agent)
     }
 
     /// Stops an agent's process, like SIGSTOP. Its kernel accepts connections, but nothing is answered and no timer
@@ -66,7 +66,7 @@ extension Cluster {
         guard links[agent.machine] == .running else { return }
         links[agent.machine] = .frozen
         note(.process(agent: agent.number, .frozen))
-        topologyChanged()
+        topologyChanged(at: agent)
     }
 
     /// Resumes a frozen process. Messages and timers from the meantime are handled now, in order.
@@ -75,7 +75,7 @@ extension Cluster {
         links[agent.machine] = .running
         note(.process(agent: agent.number, .running))
         machines.release(agent.machine)
-        topologyChanged()
+        topologyChanged(at: agent)
     }
 
     /// Discards everything that a process had in memory.
@@ -101,7 +101,7 @@ extension Cluster {
 
     /// Drops the blocking queries that the process answered, and those of its clients.
     private func dropParked(of agent: Agent) {
-        for query in parked.all {
+        for query in agent.identity.isServer ? parked.all : parked.received(by: agent.number) {
             let isServed = query.question.server == agent.number || query.question.agent == agent.number
             guard isServed else { continue }
             for member in query.members {
@@ -113,11 +113,11 @@ extension Cluster {
         }
     }
 
-    /// Call this directly after every change of `links`.
-    func topologyChanged() {
+    /// Call this directly after every change of `links`. If only one agent's process has changed, name that agent.
+    func topologyChanged(at agent: Agent? = nil) {
         reviewRest()
-        rpc.linksChanged()
-        reviewGossip()
+        rpc.linksChanged(at: agent)
+        reviewGossip(at: agent)
         linkQualitiesChanged()
         if !instances.isEmpty { effects.append(.adjustConnections(instance: nil)) }
     }

@@ -219,15 +219,13 @@ extension Cluster {
 
     /// Returns the server that a client agent asks next, or nil if it knows none.
     func serverToAsk(of agent: Agent) -> Agent? {
-        rebalance(&agent.servers)
+        if agent.servers.rebalanceAt ?? now <= now { rebalance(&agent.servers, members: memberCount(seenBy: agent)) }
         return agent.servers.first.map { agents[$0] }
     }
 
-    private func rebalance(_ servers: inout ServerList) {
-        let due = servers.rebalanceAt ?? now
-        guard due <= now else { return }
+    private func rebalance(_ servers: inout ServerList, members: Int) {
         servers.shuffle(using: &random.servers)
-        servers.rebalanceAt = now + random.servers.duration(in: ServerList.reuse..<(ServerList.reuse * 2))
+        servers.rebalanceAt = now + servers.rebalanceDelay(members: members, using: &random.servers)
         // Servers that do not answer a ping move to the end.
         for _ in servers.order.indices {
             guard let first = servers.first, links[agents[first].machine] != .running else { break }

@@ -21,6 +21,39 @@ struct LargeClusterTests {
         expect(!cluster.agents[6].metrics.hasCounted(.serfMember, ["failed", "lan"]))
     }
 
+    @Test func clientAgent_seesADeath_noSoonerThanTheServers() throws {
+        let world = try TestWorld(servers: 1, clients: 130)
+        func failed(at name: String) throws -> [String] {
+            let members = try world.json("GET", "/v1/agent/members", at: name).elements
+            return members.filter { $0["Status"] == .number(4) }.compactMap { $0["Name"]?.text }
+        }
+        try world.inject(.crash("c130"))
+        world.advance(by: .seconds(2))
+        expectEqual(try failed(at: "c5"), [])
+        world.advance(by: .seconds(20))
+        for name in ["s1", "c5", "c6"] { expectEqual(try failed(at: name), ["c130"]) }
+    }
+
+    @Test func equalBodies_shareTheirMemory() {
+        var last = LastBody()
+        func address(_ bytes: [UInt8]) -> UnsafeRawPointer? { bytes.withUnsafeBytes(\.baseAddress) }
+        let first = last.share([UInt8](repeating: 7, count: 2_003))
+        expectEqual(address(last.share([UInt8](repeating: 7, count: 2_003))), address(first))
+        for place in [0, 1_000, 2_002] {
+            var other = last.share(first)
+            other[place] = 8
+            expectEqual(last.share(other), other)
+        }
+    }
+
+    @Test func serverList_isShuffledLessOften_withManyAgentsForEachServer() {
+        var (servers, random) = (ServerList(), SeededRandom(seed: 1))
+        servers.add(0)
+        let delays = (0..<50).map { _ in servers.rebalanceDelay(members: 5, using: &random) }
+        expect(delays.allSatisfy { $0 >= .seconds(120) && $0 < .seconds(240) })
+        expectEqual(servers.rebalanceDelay(members: 19_200, using: &random), .seconds(300))
+    }
+
     @Test func serversOfAGroup_shareTheirState() throws {
         let world = try TestWorld(servers: 3)
         expect(world.put("color", "blue", at: "s1"))

@@ -48,7 +48,7 @@ struct RPCNetworkTests {
     private func cut(_ isCut: Bool) {
         let partition = LinkSet.isolating(source.machine, from: [source.machine, target.machine])
         if isCut { machines.links.cut(partition) } else { machines.links.heal(partition) }
-        network.linksChanged()
+        network.linksChanged(at: nil)
     }
 
     @Test func call_isAnswered() {

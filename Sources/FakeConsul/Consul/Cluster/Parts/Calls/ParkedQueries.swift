@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: MIT
 
-/// All parked queries, indexed by watch key, question and caller.
+/// All parked queries, indexed by watch key, question, caller and agent.
 ///
 /// A changed key finds its queries with a lookup, not with a scan of all parked queries.
 final class ParkedQueries {
     private var queries: [ParkedQuery.ID: ParkedQuery] = [:]
     private var byQuestion: [ParkedQuery.Question: ParkedQuery.ID] = [:]
     private var byMember: [RequestID: ParkedQuery.ID] = [:]
+    private var byAgent: [Int: Set<ParkedQuery.ID>] = [:]
     private var byKey: [WatchKey: Set<ParkedQuery.ID>] = [:]
     /// The number of watches on prefixes, by length, so that a changed key tries only lengths that occur.
     private var prefixLengths: [Int: Int] = [:]
@@ -54,6 +55,7 @@ final class ParkedQueries {
             id: nextID, question: question, source: source, permissions: permissions, foundNothingBefore: foundNothing)
         queries[query.id] = query
         byQuestion[question] = query.id
+        byAgent[question.agent, default: []].insert(query.id)
         watch(keys(), for: query)
         return query
     }
@@ -74,6 +76,7 @@ final class ParkedQueries {
         unwatch(query)
         for member in query.members { byMember[member.replyTarget.caller.id] = nil }
         queries[query.id] = nil
+        byAgent[query.question.agent]?.remove(query.id)
         if byQuestion[query.question] == query.id { byQuestion[query.question] = nil }
     }
 
@@ -94,6 +97,9 @@ final class ParkedQueries {
 
     /// All queries, in the order in which they parked.
     var all: [ParkedQuery] { queries.keys.sorted().compactMap { queries[$0] } }
+
+    /// Returns the queries that an agent has received, in the order in which they parked.
+    func received(by agent: Int) -> [ParkedQuery] { byAgent[agent]?.sorted().compactMap { queries[$0] } ?? [] }
 
     private func collect(_ key: WatchKey, into found: inout Set<ParkedQuery.ID>) {
         if let watchers = byKey[key] { found.formUnion(watchers) }

@@ -12,6 +12,8 @@ final class RPCNetwork {
 
     private let machines: Machines
     private var connections: [LinkEnds: RPCConnection] = [:]
+    /// The connections from and to each machine.
+    private var endsByMachine: [MachineID: Set<LinkEnds>] = [:]
 
     init(on machines: Machines) { self.machines = machines }
 
@@ -34,11 +36,16 @@ final class RPCNetwork {
         }
         let connection = RPCConnection(from: source, to: target)
         connections[ends] = connection
+        for machine in [ends.source, ends.target] { endsByMachine[machine, default: []].insert(ends) }
         connection.calls.append(call)
         dial(connection)
     }
 
-    private var ordered: [RPCConnection] { connections.values.sorted { $0.ends < $1.ends } }
+    /// Returns the connections of an agent, or of all, in order.
+    private func connections(of agent: Agent?) -> [RPCConnection] {
+        let ends = agent.map { endsByMachine[$0.machine]?.sorted() ?? [] } ?? connections.keys.sorted()
+        return ends.compactMap { connections[$0] }
+    }
 
     /// Returns an event that only runs if the connection still exists by then.
     @inline(__always) private func ifOpen(_ connection: RPCConnection, _ work: @escaping () -> Void) -> () -> Void {
@@ -46,7 +53,9 @@ final class RPCNetwork {
     }
 
     private func remove(_ connection: RPCConnection) {
-        connections[connection.ends] = nil
+        let ends = connection.ends
+        connections[ends] = nil
+        for machine in [ends.source, ends.target] { endsByMachine[machine]?.remove(ends) }
         connection.isOpen = false
     }
 
@@ -175,17 +184,17 @@ final class RPCNetwork {
 
     // MARK: Changes of links and processes
 
-    /// Checks every connection after a change of links or processes.
-    func linksChanged() { for connection in ordered where connection.openedAt != nil { noteSilence(of: connection) } }
+    /// Checks every connection after a change of links, or those of an agent whose process has changed.
+    func linksChanged(at agent: Agent?) { for connection in connections(of: agent) { noteSilence(of: connection) } }
 
     /// Closes the connections of a process that has ended. Its kernel notifies the other ends that it can reach.
     func processEnded(_ agent: Agent) {
-        for connection in ordered {
+        for connection in connections(of: agent) {
             if connection.source === agent {
                 remove(connection)
                 if let event = connection.keepAlive { machines.cancel(event) }
                 for call in connection.calls { end(call, on: connection) }
-            } else if connection.target === agent, connection.openedAt != nil {
+            } else if connection.openedAt != nil {
                 notifySource(of: connection)
             }
         }
