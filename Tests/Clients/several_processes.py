@@ -7,6 +7,7 @@ Every process has an address of its own in 127.0.0.0/8. Ends with status 1 at th
 differently. Then the data directories and logs stay, and the message says where.
 """
 import base64
+import calendar
 import concurrent.futures
 import http.client
 import json
@@ -349,6 +350,20 @@ def clock_under_load(servers, client):
         raise Failure("writes failed while the clock was paused: %s" % answers)
 
 
+def jump_while_frozen(servers, client):
+    """A process that learns of a jump and of later events at once advances its clock only once."""
+    def clock(process):
+        now = process.get("/sim/v1/clock", port=8400)["now"]
+        return calendar.timegm(time.strptime(now[:19], "%Y-%m-%dT%H:%M:%S")) - time.time()
+    client.process.send_signal(signal.SIGSTOP)
+    servers[0].ask("POST", "/sim/v1/clock/advance", '{"by": "20s"}', port=8400)
+    servers[0].must("PUT", "/v1/kv/load", "x")
+    client.process.send_signal(signal.SIGCONT)
+    client.must("PUT", "/v1/kv/load", "x")
+    if abs(clock(client) - clock(servers[0])) > 10:
+        raise Failure("the clocks differ after a jump: %s" % [clock(one) for one in (*servers, client)])
+
+
 def kill_all(servers, client, writer):
     """Ends all processes at once, and starts them in another order."""
     for process in (*servers, client):
@@ -591,6 +606,7 @@ def run():
     client = client_agent(servers)
     restart_after_load(servers, client)
     clock_under_load(servers, client)
+    jump_while_frozen(servers, client)
     count = len(writer.acknowledged)
     writer = Writer(servers, writer.acknowledged)
     wait("writes before the end of all processes", lambda: (len(writer.acknowledged) > count + 50, writer.errors))

@@ -26,7 +26,7 @@ final class Host {
     /// The real time of the last request or answer over a socket.
     var lastTraffic = Instant(nanoseconds: 0)
     /// Requests to the control address that need the shell and have not been carried out yet.
-    private var orders: [PendingOrder] = []
+    private(set) var orders: [PendingOrder] = []
     var plan: WorldPlan
     private(set) var http: HTTPServer?
     var audit: AuditLog?
@@ -245,10 +245,9 @@ extension Host: EventLoop.Core {
 
     private static let longestSettling = Duration.seconds(600)
 
-    /// Advances the clock if the cluster is further ahead than it may be. A paused or slow clock allows no lead,
-    /// because the next request would have to wait until that is over.
+    /// Advances the clock if the cluster is further ahead than it may be. A paused clock could never make up a lead.
     func keepUpWithCluster(at now: Instant) {
-        let lead = clock.rate ?? 0 < 1 ? .zero : Cluster.longestLead
+        let lead = clock.isPaused ? .zero : Cluster.longestLead
         let excess = world.cluster.now - clock.time(at: now) - lead
         if excess > .zero { clock.advance(by: excess, at: now) }
     }

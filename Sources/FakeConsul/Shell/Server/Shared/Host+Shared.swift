@@ -155,7 +155,8 @@ extension Host {
 
     /// Advances the clients of a shared world. Its time passes as part of the common order.
     func run(upTo now: Instant, with sharing: SharingShell) -> Instant? {
-        keepUpWithCluster(at: now)
+        // A waiting order may advance the clock for a jump that the cluster has already made.
+        if orders.isEmpty { keepUpWithCluster(at: now) }
         let time = clock.time(at: now)
         while let wake = sleepers.takeNext(upTo: time) { wake(true) }
         carryOutEffects()
