@@ -77,15 +77,15 @@ extension GossipPool {
             scheduleEntries(among: members, at: now)
             detectMissing(by: members.filter { participants[$0].knowsCircle }, at: now)
         }
-        resumedMembers = []
+        (resumedMembers, needsRound) = ([], false)
     }
 
     /// Reconciles after a member's change. Changes in the crowd wait for the next round, so that thousands of them
     /// cost no more than one.
     mutating func reconcile(after member: Int, at now: Instant) {
         guard participants[member].isInCrowd else { return reconcile(at: now) }
-        if !isRoundScheduled { queue.schedule(at: now + Self.roundInterval, .round) }
-        isRoundScheduled = true
+        if !needsRound { queue.schedule(at: now + Self.roundInterval, .round) }
+        needsRound = true
     }
 
     /// Consul's default `gossip_interval`.

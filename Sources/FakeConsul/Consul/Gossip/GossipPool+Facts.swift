@@ -28,22 +28,34 @@ extension GossipPool {
         if isAlone { participants[member].component = member } else { reconcile(after: member, at: now) }
     }
 
-    /// Makes a member of the crowd one whose views are simulated, because a client reads them. It takes over the views
-    /// of a followed peer, so it learns of a recent death no sooner than that peer.
+    /// Takes a member out of the crowd, because a client reads its views. From now on, it and the crowd have views of
+    /// each other.
     mutating func follow(_ member: Int, at now: Instant) {
         guard isKnown(member), participants[member].isInCrowd, let circle = participants[member].circle else { return }
-        let peer = self.circle(of: member).followed.first { canTalk($0, member) && participants[$0].knowsCircle }
-        let crowd = self.circle(of: member).members.filter { $0 != member && participants[$0].isInCrowd }
-        let seen = participants[member].knowsCircle ? crowd.map { status(of: $0, seenBy: peer ?? member) } : []
+        var views: [(observer: Int, subject: Int, view: View)] = []
+        for other in self.circle(of: member).members where other != member && participants[other].isInCrowd {
+            for (observer, subject) in [(member, other), (other, member)] where participants[observer].knowsCircle {
+                if let view = firstView(of: subject, for: observer, at: now) { views.append((observer, subject, view)) }
+            }
+        }
         reconcile(after: member, at: now)
         participants[member].isInCrowd = false
         circles[circle]?.merge(Circle(members: [], followed: [member]))
-        for (subject, status) in zip(crowd, seen) {
-            let view = peer.flatMap { participants[$0].views[subject] }, since = view?.since ?? now
-            if status != .alive { set(status, of: subject, seenBy: member, at: since) }
-            guard let step = view?.step else { continue }
-            schedule(step.status, of: subject, seenBy: member, at: step.due, because: step.cause, now: since)
+        for (observer, subject, view) in views {
+            set(view.status, of: subject, seenBy: observer, at: view.since)
+            guard let step = view.step else { continue }
+            schedule(step.status, of: subject, seenBy: observer, at: step.due, because: step.cause, now: view.since)
         }
+    }
+
+    /// Returns the view with which an observer of the crowd begins. That is a followed peer's if there is one, so the
+    /// observer learns of a recent death no sooner than the peer. Nil means alive.
+    private func firstView(of subject: Int, for observer: Int, at now: Instant) -> View? {
+        let peer = circle(of: observer).followed.first { peer in
+            isGossiping(peer) && participants[peer].knowsCircle && (canTalk(peer, observer) || !isGossiping(observer))
+        }
+        if let peer { return participants[peer].views[subject] }
+        return View(status: status(of: subject, seenBy: observer), since: now)
     }
 
     /// Schedules a member's join to the pool of another one. Returns the time at which they will know each other.
@@ -140,6 +152,8 @@ extension GossipPool {
     /// the other member is alive, because it would object.
     mutating func forcedToLeave(_ subject: Int, by member: Int, prune: Bool, at now: Instant) {
         guard isKnown(subject), isGossiping(member), subject != member, !canTalk(subject, member) else { return }
+        // The subject may have died since the last round.
+        if needsRound { reconcile(at: now) }
         for observer in watchers(of: subject, in: circle(of: member)) where canTalk(observer, member) {
             switch status(of: subject, seenBy: observer) {
             case .none: continue
@@ -252,8 +266,7 @@ extension GossipPool {
 extension GossipPool {
     /// Starts a process that the others refuse. It sees them all the same. Returns false if they accept it.
     private mutating func startRefused(_ member: Int, at now: Instant) -> Bool {
-        let circle = circle(of: member)
-        let others = circle.members.filter { $0 != member }
+        let others = watchers(of: member, in: circle(of: member)).filter { $0 != member }
         guard let contact = random.pick(from: others.filter { isGossiping($0) }) else { return false }
         let view = participants[contact].views[member]
         var isSuspected = false
@@ -267,7 +280,7 @@ extension GossipPool {
         (participants[member].condition, participants[member].isRefused) = (.running, true)
         (participants[member].isLeaving, participants[member].hasLeft) = (false, false)
         participants[member].knowsCircle = true
-        for other in watchers(of: member, in: circle) where other != member {
+        for other in others {
             if isGossiping(other) {
                 tell(.alive, of: other, to: member)
             } else {

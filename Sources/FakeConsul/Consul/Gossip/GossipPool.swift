@@ -107,7 +107,8 @@ struct GossipPool: Sendable {
     var strangers: [Int: Set<Int>] = [:]
     /// The members that were frozen at the last reconciliation, and run again. Messages to them were not lost.
     var resumedMembers: Set<Int> = []
-    var isRoundScheduled = false
+    /// True while changes in the crowd wait for a round.
+    var needsRound = false
     /// The number of times that the pool has looked at all its members. Tests hold it against the pool's size.
     var passes = 0
     private var news: [News] = []
@@ -174,9 +175,7 @@ struct GossipPool: Sendable {
                 meet(member, contact, at: deadline)
             case .claim(let member): claim(member, at: deadline)
             case .reap(let observer, let subject): set(.none, of: subject, seenBy: observer, at: deadline)
-            case .round:
-                isRoundScheduled = false
-                reconcile(at: deadline)
+            case .round: if needsRound { reconcile(at: deadline) }
             }
         }
     }

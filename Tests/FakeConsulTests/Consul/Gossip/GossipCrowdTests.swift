@@ -81,6 +81,44 @@ struct GossipCrowdTests {
         expectEqual(harness.status(40, by: 20), Member.Status.none)
     }
 
+    @Test func follower_isSeenByTheCrowd_asByTheServers() {
+        var (harness, _) = pool(50)
+        harness.split([[20], Array(0..<20) + Array(21..<50)])
+        harness.run(.seconds(60))
+        harness.fact { $0.follow(20, at: $1) }
+        expectEqual([harness.status(20, by: 30), harness.status(30, by: 20)], [.failed, .failed])
+        harness.fact { $0.leaves(21, at: $1) }
+        harness.run(.milliseconds(250))
+        harness.fact { $0.follow(21, at: $1) }
+        harness.run(.seconds(60))
+        expectEqual(harness.status(21, by: 30), .left)
+    }
+
+    @Test func forceLeave_countsRightAfterACrash() {
+        var (harness, _) = pool(50)
+        harness.fact { $0.stopped(20, at: $1) }
+        harness.fact { $0.forcedToLeave(20, by: 0, prune: false, at: $1) }
+        harness.run(.seconds(60))
+        expectEqual(harness.status(20, by: 1), .left)
+    }
+
+    @Test func newAddress_isAccepted_longAfterAFailure() {
+        var (harness, _) = pool(50)
+        harness.fact { $0.stopped(20, at: $1) }
+        harness.run(.seconds(120))
+        harness.fact { pool, now in
+            for member in [20, 21] {
+                pool.started(member, elsewhere: true, at: now)
+                pool.joined(member, to: 0, at: now)
+            }
+        }
+        harness.run(.seconds(1))
+        expectEqual(harness.status(20, by: 0), .alive)
+        // The other one is refused, but sees the crowd all the same.
+        harness.fact { $0.follow(21, at: $1) }
+        expect(harness.pool.participants[21].isRefused && harness.status(30, by: 21) == .alive)
+    }
+
     @Test(arguments: [false, true]) func massOutage_needsAsFewPasses_atAnySize(isPause: Bool) {
         let passes = [200, 800].map { count in
             var (harness, _) = pool(count)
