@@ -15,7 +15,7 @@ import tempfile
 import threading
 import time
 
-TURNS = 15
+TURNS = 31
 
 
 def ask(connection, method, path, body=None):

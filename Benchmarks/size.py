@@ -69,7 +69,8 @@ def play(binary, *arguments):
     _, status, usage = os.wait4(process.pid, 0)
     if status != 0:
         raise SystemExit("%s failed with %s" % (binary, " ".join(arguments)))
-    virtual = float(re.search(r"([\d.]+)s of virtual time", output)[1])
+    # The table of `-vary` has no virtual time.
+    virtual = sum(map(float, re.findall(r"([\d.]+)s of virtual time", output)[:1]))
     return Play(usage.ru_utime + usage.ru_stime, time.monotonic() - begin, virtual, usage.ru_maxrss / 1024)
 
 
@@ -110,6 +111,10 @@ with tempfile.NamedTemporaryFile("w", suffix=".hcl") as file:
     loss = play(NEW, file.name)
 row("`leader-loss` with 10,000 watchers, beside its virtual time", loss.virtual, loss.real, "s", "< 1")
 row("its memory, beside 2 GB", 2_000, loss.memory, "MB", "< 1")
+for name, load in (("mass-registration", "registrars"), ("large-cluster", "watchers")):
+    few, many = [play(NEW, name, "-vary", "clients=%d" % size, "-vary", "%s=%d" % (load, size)) for size in (2_500, 10_000)]
+    row("`%s` with as many %s, beside 2,500 agents" % (name, load), few.seconds, many.seconds, "s", "about 4")
+    row("its memory", few.memory, many.memory, "MB", "about 4")
 
 print("\nA process for each agent:\n\n| | beside | after the load | ratio | wanted |\n|---|---|---|---|---|")
 new, old, requests, memory = restart.measure(NEW, float(sys.argv[3]) if len(sys.argv) > 3 else 5)
