@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: MIT
 
 extension Metric {
-    /// Everything that agents count and measure. `metrics.json` describes each event; a search for its name here finds
-    /// where it is counted.
+    /// Everything that agents count and measure. `metrics.json` describes each event, in this order; a search for its
+    /// name here finds where it is counted.
     package enum Event: Int, CaseIterable, Sendable {
         // Access control
         case aclResolveToken, aclUpsert, aclDelete, aclTokenClone, aclLogin, aclLogout, aclBlockedRegistration,
@@ -54,11 +54,7 @@ extension Metric {
     /// The metrics of all events, in the same order.
     static let events: [Metric] = {
         let file = JSONValue.reading(BuiltInFile.named("metrics.json")?.content ?? [])?.members ?? []
-        let known = Dictionary(file.map { ($0.name, $0.value) }) { $1 }
-        return Event.allCases.map { event in
-            guard let json = known["\(event)"] else { preconditionFailure("metrics.json has no \(event)") }
-            return Metric(json, slot: event.rawValue)
-        }
+        return file.enumerated().map { Metric($1.value, slot: $0) }
     }()
 
     /// Reads an entry of `metrics.json`: a counter, or a summary in milliseconds unless its text says otherwise.
