@@ -82,7 +82,7 @@ public actor FakeConsul {
     ///     `["web": 5, "db": 2]`. `instances` has their addresses.
     ///   - configuration: settings from Consul's configuration files, in HCL or JSON, on top of those of `-dev`. They
     ///     apply to every agent, but their services and checks only to the first one. A cluster of several agents has
-    ///     the timings of a deployed one, with a `raft_multiplier` of 1.
+    ///     the timings of a deployed one, including Consul's default `raft_multiplier` of 5.
     ///   - port: the port of the first agent's HTTP API; 0 for any free port. The port of each further agent is 1,000
     ///     higher, or any free port if that is above 65,535.
     ///   - seed: the random seed; a new one by default.

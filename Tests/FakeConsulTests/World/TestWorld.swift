@@ -71,12 +71,16 @@ final class TestWorld {
         try self.init(datacenters: "dc1=\(servers)+\(clients)", json: json, seed: seed)
     }
 
-    /// Starts clusters of `-dev` agents, which have leaders.
+    /// Starts clusters of `-dev` agents, which have leaders. Their `raft_multiplier` is 1, unless `json` sets it.
     ///
     /// - Parameter datacenters: the servers and clients of each, such as `dc1=3+1,dc2=1`.
     convenience init(datacenters: String, json: String = "{}", seed: UInt64 = 1) throws {
         let shape = ["datacenters": ConfigurationTree.Value.string(datacenters)]
-        self.init(WorldPlan(try .development(json, simulation: shape), seed: seed))
+        var configuration = try AgentConfiguration.development(json, simulation: shape)
+        if !configuration.settings.table("performance").has("raft_multiplier") {
+            configuration.performance.raftMultiplier = 1
+        }
+        self.init(WorldPlan(configuration, seed: seed))
     }
 
     /// Starts servers and clients as deployed ones, without `-dev`. They have a leader.

@@ -100,10 +100,11 @@ extension AgentConfiguration {
     }
 
     /// Replaces the timings of `-dev` with those of a deployed agent. With the short ones of `-dev`, a cluster would
-    /// recover too quickly to see a fault. Raft's multiplier stays at 1.
+    /// recover too quickly to see a fault.
     mutating func useProductionTimings() {
         let deployed = AgentConfiguration()
         raft = deployed.raft
+        performance = deployed.performance
         autopilot = deployed.autopilot
         gossipLAN = deployed.gossipLAN
         gossipWAN = deployed.gossipWAN
