@@ -82,9 +82,12 @@ extension RaftNode {
         advanceCommit()
     }
 
+    /// True while the leader waits for a quorum to confirm it.
+    var isVerifying: Bool { !verifications.isEmpty }
+
     /// Completes the verifications that a quorum has confirmed.
     mutating func settleVerifications() {
-        guard !verifications.isEmpty else { return }
+        guard isVerifying else { return }
         let quorum = membership.latest.quorum
         let own = membership.latest.hasVote(id) ? 1 : 0
         verifications.removeAll { verification in

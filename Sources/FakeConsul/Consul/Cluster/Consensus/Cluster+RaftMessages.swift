@@ -31,8 +31,9 @@ extension Cluster {
             let arrived =
                 target.faults.diskLatency == .zero
                 ? take : { [unowned self] in if !postpone(message, at: target, take) { take() } }
-            // No client waits for a heartbeat.
-            if message.isHeartbeat {
+            // Clients only wait for heartbeats that confirm the leader for a consistent read.
+            let confirmsLeader = server.raft.isVerifying || target.server?.raft.isVerifying == true
+            if message.isHeartbeat, !confirmsLeader {
                 machines.schedule(at: now + delay, on: target.machine, arrived)
             } else {
                 machines.send(to: target.machine, after: delay, arrived)

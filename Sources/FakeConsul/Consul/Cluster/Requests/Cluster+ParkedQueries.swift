@@ -175,10 +175,21 @@ extension Cluster {
 
     /// Returns the time to which `settleRequests` would advance first; nil if it has nothing to do.
     func nextStepOfRequests(upTo end: Instant, includingDelays: Bool = false) -> Instant? {
-        guard machines.messageCount > 0 || includingDelays, let next = machines.nextDeadline, next <= end else {
-            return nil
-        }
+        guard let next = machines.nextDeadline, next <= end else { return nil }
+        if requests.hasClientAwaitingRetry(where: findsLeader) { return next }
+        guard machines.messageCount > 0 || includingDelays else { return nil }
         return isRequestMoving(includingDelays: includingDelays) ? next : nil
+    }
+
+    /// Returns true if an agent can reach a leader, or a candidate whose votes are on their way. Then a retry is only
+    /// a short pause, and not a wait for a fault to end.
+    private func findsLeader(_ agent: Agent) -> Bool {
+        serverAgents.contains { server in
+            guard server.identity.datacenter == agent.identity.datacenter, isHeard(server, by: agent) else {
+                return false
+            }
+            return server.isLeader || server.server?.raft.role == .candidate && machines.messageCount > 0
+        }
     }
 
     /// Returns true if a client's request can make progress. A request cannot while it waits for a blocking query, a

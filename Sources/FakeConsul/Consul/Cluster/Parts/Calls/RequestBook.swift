@@ -91,6 +91,17 @@ struct RequestBook {
 
     var pausedClients: Int { paused.values.count { $0.replyTarget.caller.isClient } }
 
+    /// Returns true if a client waits for a retry at an agent that meets the condition: of its own request, or of the
+    /// sync that its request needs.
+    func hasClientAwaitingRetry(where condition: (Agent) -> Bool) -> Bool {
+        guard !open.isEmpty, !paused.isEmpty else { return false }
+        return paused.values.contains { request in
+            let caller = request.replyTarget.caller
+            let isAwaited = caller.isClient ? open.contains(caller.id) : localWaits.byAgent[caller.agent.number] != nil
+            return isAwaited && condition(request.agent)
+        }
+    }
+
     /// Returns true if a request of the agent itself waits for a retry.
     func hasPaused(of agent: Agent) -> Bool {
         paused.values.contains { $0.agent === agent && !$0.replyTarget.caller.isClient }

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: MIT
+
+import TestSupport
+import Testing
+
+@testable import FakeConsul
+
+/// With a paused clock, a healthy cluster responds to every request that is not documented to wait for time.
+struct PausedClockTests {
+    /// Sends a request and lets only as much time pass as the shell does while the clock is paused.
+    private static func send(_ method: String, _ target: String, _ body: String, at agent: Int, in world: TestWorld)
+        -> Response?
+    {
+        let id = world.submit(TestWorld.request(method, target, body), to: agent)
+        world.cluster.settleRequests(upTo: world.now + .seconds(600))
+        world.embedded.carryOut()
+        defer { world.hangUp(id) }
+        return world.answer(to: id)
+    }
+
+    private static func cluster() throws -> TestWorld {
+        let tokens = #"{"initial_management": "root", "default": "root", "replication": "root"}"#
+        return try TestWorld(
+            datacenters: "dc1=3+1,dc2=3",
+            json: """
+                {"primary_datacenter": "dc1", "performance": {"raft_multiplier": 5},
+                 "acl": {"enabled": true, "tokens": \(tokens)}}
+                """)
+    }
+
+    /// The rows of the ACL matrix have a request for every route and method.
+    @Test(arguments: ["leader", "follower", "client"], ["", "consistent", "stale", "cached", "dc=dc2"])
+    func everyEndpoint_responds(at role: String, with parameter: String) throws {
+        let world = try Self.cluster()
+        let servers = ["s1", "s2", "s3"].map { world[$0] }
+        let agent = role == "client" ? world["c1"] : try require(servers.first { $0.isLeader == (role == "leader") })
+        var saved: [String: String] = [:]
+        var waiting: [String] = []
+        for row in ACLMatrixTests.rows where !Self.isLeftOut(row, with: parameter) {
+            for step in row.before {
+                let response = Self.send(
+                    step.method, saved.fill(step.path), saved.fill(step.body), at: agent.number, in: world)
+                guard let (name, pointer) = step.saves else { continue }
+                saved[name] = JSONValue.reading(response?.body ?? [])?.at(pointer)?.text ?? "unsaved"
+            }
+            let target = saved.fill(row.path) + (row.path.contains("?") ? "&" : "?") + parameter
+            if Self.send(row.method, target, saved.fill(row.body), at: agent.number, in: world) == nil {
+                waiting.append(row.method + " " + target)
+            }
+        }
+        expectEqual(waiting, [])
+    }
+
+    private static func isLeftOut(_ row: ACLRow, with parameter: String) -> Bool {
+        if row.method != "GET", ["consistent", "stale", "cached"].contains(parameter) { return true }
+        return ["/v1/agent/leave", "/v1/agent/token/"].contains(where: row.path.hasPrefix)
+    }
+
+    /// The client agent may still ask the dead server first, and retries after a pause.
+    @Test(arguments: 1...4 as ClosedRange<UInt64>) func retry_needsNoAdvance_onceThereIsALeader(seed: UInt64) throws {
+        let world = try TestWorld(servers: 3, clients: 1, seed: seed)
+        let first = try require(world["c1"].askedServer)
+        try world.inject(.crash(.named(world.cluster.agents[first].name)))
+        world.advance(by: .seconds(4))
+        expectEqual(Self.send("GET", "/v1/kv/a", "", at: world["c1"].number, in: world)?.status.code, 404)
+    }
+
+    @Test func request_waitsForTime_whileThereIsNoLeader() throws {
+        let world = try TestWorld(servers: 3)
+        try world.inject(.crash(.named("s1")))
+        try world.inject(.crash(.named("s2")))
+        world.advance(by: .seconds(30))
+        let start = world.now
+        expect(Self.send("PUT", "/v1/kv/a", "", at: world["s3"].number, in: world) == nil)
+        expect(world.now - start < .milliseconds(10))
+    }
+
+    @Test(arguments: ["true", "false"]) func dnsQuery_isAnswered(allowsStale: String) throws {
+        let world = try TestWorld(servers: 3, clients: 1, json: #"{"dns_config": {"allow_stale": \#(allowsStale)}}"#)
+        let question = DNSMessage(id: 1, asking: DNSName("consul.service.consul."), .a)
+        var answer: [UInt8]?
+        world.embedded.ask(try require(DNSEncoder.encode(question, compresses: false)), at: world["c1"].number) {
+            answer = $0
+        }
+        world.cluster.settleRequests(upTo: world.now + .seconds(600))
+        world.embedded.carryOut()
+        expectEqual(try DNSDecoder.decode(try require(answer)).answers.count, 3)
+    }
+}
