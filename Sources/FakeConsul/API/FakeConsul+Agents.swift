@@ -110,7 +110,7 @@ extension FakeConsul {
         @discardableResult func ask(_ method: String, _ target: String, body: [UInt8] = []) async -> HTTPAnswer {
             var answer = await consul.hurrying { await send(method, target, body: body) }
             guard method == "GET", answer.status >= 500 else { return answer }
-            try? await consul.wait(within: .seconds(5)) {
+            try? await consul.wait(within: .seconds(15)) {
                 answer = await send(method, target, body: body)
                 return answer.status < 500
             }

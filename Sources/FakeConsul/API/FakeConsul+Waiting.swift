@@ -12,9 +12,10 @@ extension FakeConsul {
     /// While the clock is paused, a wait advances it from event to event, no further than needed. Clients get time to
     /// act before each step. A wait for something that only clients can do leaves the clock alone.
     ///
-    /// - Parameter limit: the longest wait, in virtual time. Clients get as much real time.
+    /// - Parameter limit: the longest wait, in virtual time. Clients get as much real time. The default covers an
+    ///   election, which takes about 10 seconds with Consul's default timing.
     /// - Throws: `WaitError`, which says what there was instead; `CancellationError` if the task is cancelled.
-    public func wait(for condition: Condition, within limit: Duration = .seconds(10)) async throws {
+    public func wait(for condition: Condition, within limit: Duration = .seconds(30)) async throws {
         try await wait(within: limit, cause: condition.cause) { condition.shortfall(self) }
     }
 
@@ -28,7 +29,7 @@ extension FakeConsul {
     ///
     /// - Parameter description: names the condition in the error.
     public func wait(
-        until description: String? = nil, within limit: Duration = .seconds(10),
+        until description: String? = nil, within limit: Duration = .seconds(30),
         isolation: isolated (any Actor)? = #isolation, _ condition: () async throws -> Bool
     ) async throws {
         try await wait(within: limit, cause: .either) {

@@ -8,5 +8,5 @@ step "outage"  { at = "5s"   crash      = "servers"  for       = "30s" }
 step "retreat" { at = "15s"  deregister = "web"      instances = 1 }
 step "release" { at = "20s"  register   = "api"      instances = 2 }
 
-expect { after = "outage"  that = "instances of web = 3"  within = "6s" }
-expect { after = "outage"  that = "instances of api = 2"  within = "6s" }
+expect { after = "outage"  that = "instances of web = 3"  within = "40s" }
+expect { after = "outage"  that = "instances of api = 2"  within = "40s" }

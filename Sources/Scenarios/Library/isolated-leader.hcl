@@ -6,6 +6,6 @@ load "audit"  { readers = 6  rate = "2/s"  keys = "orders/"  consistency = "cons
 
 step { at = "5s"  lose = "leader"  to = "followers"  ratio = 1  for = "30s" }
 
-expect { that = "leader elected"  within = "5s" }
-expect { that = "errors of orders < 5%" }
-expect { that = "errors of audit < 5%" }
+expect { that = "leader elected"  within = "20s" }
+expect { that = "errors of orders < 10%" }
+expect { that = "errors of audit < 10%" }

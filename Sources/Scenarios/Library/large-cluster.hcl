@@ -10,5 +10,5 @@ load "config" { readers  = 10   keys    = "config/" }
 step { at = "5s"  crash    = "leader"  for       = "30s" }
 step { at = "6s"  register = "web"     instances = 5  times = 10  every = "1s" }
 
-expect { that = "leader elected"        within = "5s" }
-expect { that = "outdated of shop = 0"  within = "15s" }
+expect { that = "leader elected"        within = "20s" }
+expect { that = "outdated of shop = 0"  within = "30s" }

@@ -5,9 +5,9 @@ clients = 3
 load "orders" { writers = 3  rate = "2/s"        keys  = "orders/" }
 load "jobs"   { lockers = 3  lock = "jobs/lock"  holds = "20s" }
 
-step "flapping" { at = "5s"  crash = "leader"  for = "4s"  times = 5  every = "12s" }
+step "flapping" { at = "5s"  crash = "leader"  for = "20s"  times = 5  every = "40s" }
 
-expect { that   = "leader elected"  within = "5s" }
+expect { that   = "leader elected"  within = "20s" }
 expect { that   = "errors of orders < 15%" }
 expect { always = "holders of jobs <= 1" }
 expect { after  = "flapping"  that = "holders of jobs = 1"  within = "1m" }

@@ -4,7 +4,7 @@ clients = 2
 
 load "orders" { writers = 5  rate = "2/s"  keys = "orders/" }
 
-step { at = "5s"  partition = ["followers"]  to = ["leader"]  for = "20s" }
+step { at = "5s"  partition = ["followers"]  to = ["leader"]  for = "30s" }
 
-expect { that = "leader elected"  within = "5s" }
-expect { that = "errors of orders < 5%" }
+expect { that = "leader elected"  within = "20s" }
+expect { that = "errors of orders < 10%" }

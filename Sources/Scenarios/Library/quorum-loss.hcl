@@ -14,4 +14,4 @@ step "outage" { at = "5s"  crash = "majority"  for = "30s" }
 expect { always = "backends of shop = 2" }
 expect { always = "backends of proxies = 2" }
 expect { that   = "outage of settings < 8s" }
-expect { after  = "outage"  that = "leader elected"  within = "3s" }
+expect { after  = "outage"  that = "leader elected"  within = "20s" }

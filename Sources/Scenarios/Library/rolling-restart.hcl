@@ -4,10 +4,10 @@ clients = 2
 
 load "orders" { writers = 4  rate = "1/s"  keys = "orders/" }
 
-step { at   = "5s"   crash = "s1"  for = "15s" }
-step { wait = "20s"  crash = "s2"  for = "15s" }
-step { wait = "20s"  crash = "s3"  for = "15s" }
+step { at   = "5s"   crash = "s1"  for = "20s" }
+step { wait = "20s"  crash = "s2"  for = "20s" }
+step { wait = "20s"  crash = "s3"  for = "20s" }
 
-expect { that = "leader elected"  within = "5s" }
+expect { that = "leader elected"  within = "20s" }
 expect { that = "elections <= 3" }
-expect { that = "outage of orders < 10s" }
+expect { that = "outage of orders < 25s" }

@@ -8,6 +8,6 @@ load "jobs"   { lockers = 4  lock = "jobs/lock"  holds = "1m" }
 
 step { at = "10s"  partition = [["leader,follower,c1,c2"]]  for = "1m" }
 
-expect { that   = "leader elected"       within = "5s" }
+expect { that   = "leader elected"       within = "20s" }
 expect { that   = "holders of jobs = 1"  within = "1m" }
 expect { always = "holders of jobs <= 1" }

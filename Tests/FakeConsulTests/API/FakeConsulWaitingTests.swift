@@ -26,7 +26,7 @@ import Testing
             }
         }
         let duration = try await timeWithoutLeader()
-        expect(duration > .milliseconds(500) && duration < .seconds(10))
+        expect(duration > .seconds(5) && duration < .seconds(20))
         try await expectEqual(timeWithoutLeader(), duration)
     }
 
@@ -35,9 +35,9 @@ import Testing
             for server in ["s1", "s2"] { try await consul.inject(.crash(.named(server))) }
             let before = consul.clock.now
             let message = await message { try await consul.wait(for: .leader) }
-            expect(consul.clock.now >= before + .seconds(10))
+            expect(consul.clock.now >= before + .seconds(30))
             let text = try require(message)
-            expect(text.hasPrefix("no leader within 10s: s1 dead, s2 dead, s3 "), "\(text)")
+            expect(text.hasPrefix("no leader within 30s: s1 dead, s2 dead, s3 "), "\(text)")
             expect(text.contains(" in term "))
             let other = await self.message { try await consul.wait(for: .leader(of: "dc9"), within: .seconds(1)) }
             expectEqual(other, "no leader within 1s: no datacenter dc9")
@@ -95,7 +95,7 @@ import Testing
     @Test func directCalls_andConditions_doNotHangOnAPausedClock() async throws {
         try await withFakeConsul(servers: 3, seed: 7, paused: true) { consul in
             for server in ["s1", "s2"] { try await consul.inject(.crash(.named(server))) }
-            await consul.advance(by: .seconds(10))
+            await consul.advance(by: .seconds(20))
             let survivor = consul.agent("s3")
             let before = consul.clock.now
             await expectEqual(survivor.kv.put("k", "v"), false)

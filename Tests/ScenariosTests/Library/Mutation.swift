@@ -59,14 +59,14 @@ struct Mutation: Sendable {
         .replacing(#"crash    = "leader""#, in: "large-cluster", with: #"crash    = "servers""#),
         .replacing(
             #"keys  = "orders/" }"#, in: "leader-flapping", with: #"keys  = "orders/"  habit = "no back-off" }"#),
-        .adding(#"config { performance { raft_multiplier = 5 } }"#, to: "leader-loss"),
+        .replacing(#"crash    = "leader""#, in: "leader-loss", with: #"crash    = "majority""#),
         .replacing(#"ttl = "10s" }"#, in: "lock-holder-dies", with: #"ttl = "10s"  habit = "keeps a lost lock" }"#),
         .replacing(#"extend-cache"#, in: "lost-datacenter-link", with: #"deny"#),
         .replacing(
             #"ttl = "30s" }"#, in: "mass-registration", with: #"ttl = "30s"  habit = "registers once" }  lasts = "6m""#),
         .replacing(#"for = "30s""#, in: "mass-restart", with: #"for = "3m""#),
-        .adding(#"config { performance { raft_multiplier = 5 } }"#, to: "one-way-partition"),
-        .adding(#"config { performance { raft_multiplier = 10 } }"#, to: "power-loss"),
+        .adding(#"step { at = "5s"  crash = "follower"  for = "40s" }"#, to: "one-way-partition"),
+        .adding(#"step { at = "6s"  crash = "s1,s2"  for = "1m" }"#, to: "power-loss"),
         .replacing(#"consistency = "stale""#, in: "quorum-loss", with: #"consistency = "default""#),
         .replacing(#"rpc_rate      = 10"#, in: "rate-limited", with: #"rpc_rate      = 1000"#),
         .replacing(

@@ -13,7 +13,7 @@ struct ScenarioRunTests {
             Load("orders", .writers(3, keys: "orders/", rate: .perSecond(2)))
             Load("readers", .readers(2, keys: "orders/", .consistent))
             Step(named: "loss", at: .seconds(5), .fault(.crash(.leader)), for: .seconds(20))
-            Expect("leader elected", within: .seconds(10))
+            Expect("leader elected", within: .seconds(20))
             Expect("errors of orders < \(limit)")
         }
     }

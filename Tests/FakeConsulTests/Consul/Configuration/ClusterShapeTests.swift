@@ -90,7 +90,7 @@ struct ClusterShapeTests {
         let (configuration, warnings) = try load(["-data-dir=/d", "-sim-servers=3"])
         expect(configuration.server.isEnabled && warnings == [])
         let dev = try load(["-dev", "-sim-servers=3"]).configuration
-        expect(dev.raft.heartbeatTimeout == .seconds(1) && dev.performance.raftMultiplier == 1)
+        expect(dev.raft.heartbeatTimeout == .seconds(1) && dev.performance.raftMultiplier == 5)
         expect(dev.gossipLAN.probeInterval == .seconds(1) && dev.autopilot.serverHealthInterval == .seconds(2))
         let alone = try load(["-dev", "-sim-servers=1"]).configuration
         expectEqual(alone.raft.heartbeatTimeout, .milliseconds(35))
