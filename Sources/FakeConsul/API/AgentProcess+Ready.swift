@@ -108,7 +108,16 @@ extension Host {
         }.joined()
     }
 
-    /// The end of the banner: the instances, where the page is, a line to paste into a shell, and Consul's last line
+    /// The line that names the `raft_multiplier`; empty for a lone client agent, which holds no elections.
+    private var timingLine: String {
+        guard let server = plan.agents.first(where: \.identity.isServer) else { return "" }
+        let multiplier = server.configuration.performance.raftMultiplier
+        let isDefault = multiplier == AgentConfiguration.Performance().raftMultiplier
+        let timing = "raft_multiplier \(multiplier)" + (isDefault ? " (Consul's default)" : "")
+        return "    " + AgentConfiguration.aligned("Timing") + ": " + timing + "\n"
+    }
+
+    /// The end of the banner: the timing, the instances, where the page is, a line to paste into a shell, and Consul's last line
     /// before the log.
     var bannerEnd: String {
         let port = RunningSimulation.ports.lowerBound
@@ -117,7 +126,7 @@ extension Host {
             ? "Port \(port) is taken, perhaps by another simulation. "
                 + "So in another shell, tell `fake-consul sim` to use this one:"
             : "Or use `fake-consul sim` in another shell:"
-        return instanceLines + """
+        return timingLine + instanceLines + """
             ==>\u{20}
             ==> Watch and break this simulation at http://\(simAddress)
             ==> \(shell)

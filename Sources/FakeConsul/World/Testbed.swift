@@ -79,6 +79,10 @@ package final class Testbed {
     /// The time of the cluster's present event. On a busy machine, a running clock is ahead of it.
     package var now: Instant { cluster.now }
     package var seed: UInt64 { cluster.random.seed }
+    package var raftMultiplier: Int { cluster.agents[0].configuration.performance.raftMultiplier }
+
+    /// Returns the paths of Consul's settings with this name, such as `["performance", "raft_multiplier"]`.
+    package static func settings(named name: String) -> [[String]] { Stanza.root.paths(of: name) }
 
     package func after(_ delay: Duration, _ work: @escaping () -> Void) { driver.after(delay, work) }
 

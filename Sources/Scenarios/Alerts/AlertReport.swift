@@ -40,6 +40,8 @@ package struct AlertReport: Sendable {
     /// True if each alert fires when it has to, and is silent before a fault.
     package var isGood: Bool { alerts.allSatisfy { $0.problem == nil } }
 
+    private var timing: String { ScenarioRun.timing(runs.map(\.raftMultiplier)) }
+
     init(_ test: AlertTest, _ runs: [AlertRun], _ warnings: [RuleLint.Warning]) {
         self.test = test
         self.runs = runs
@@ -175,6 +177,7 @@ extension AlertReport: CustomStringConvertible {
                 rows.append(["  " + warning.text])
             }
         }
+        rows.append(["Clusters ran with \(timing)."])
         rows.append([test.options.scraping.description])
         if !test.others.isEmpty {
             rows.append(["Not tested, because they watch something else: " + test.others.joined(separator: ", ")])
@@ -218,7 +221,7 @@ extension AlertReport {
     /// One test for each alert. It fails if the alert does not pass.
     package var junit: String {
         JUnit.xml(
-            test.file.name,
+            test.file.name, raftMultipliers: runs.map(\.raftMultiplier),
             alerts.map { alert in
                 let scraping = test.options.scraping.description
                 let reasons = [alert.closest, alert.warning?.reason, scraping].compactMap { $0 }
@@ -233,7 +236,7 @@ extension AlertReport {
     private var value: JSONValue {
         [
             "file": .string(test.file.name), "scraped": .string(test.options.scraping.description),
-            "alerts": .array(alerts.indices.map(alert)),
+            "timing": .string(timing), "alerts": .array(alerts.indices.map(alert)),
         ]
     }
 

@@ -159,6 +159,7 @@ extension JSONValue {
 package struct AlertRun: Sendable {
     package let scenario: String
     package let seed: UInt64
+    let raftMultiplier: Int
     /// The moment of the first step.
     let start: Duration
     /// The time for which the cluster was scraped.
@@ -171,6 +172,7 @@ package struct AlertRun: Sendable {
     init(_ run: ScenarioRun, began: Duration, length: Duration, alerts: [AlertHistory]) {
         scenario = run.title
         seed = run.seed
+        raftMultiplier = run.raftMultiplier
         steps = run.timeline.steps.map { (began + $0.at, run.scenario.steps[$0.step].what) }
         start = steps.first?.at ?? began
         self.length = length

@@ -32,6 +32,8 @@ public struct ExamReport: Sendable {
         /// Why the exam could not be held, for example because the program did not run; nil if it was.
         public let failure: String?
         let picture: JSONValue
+        /// The cluster's `raft_multiplier`; nil for a single agent, and if the situation did not run.
+        var raftMultiplier: Int?
 
         /// True if the program was judged.
         public var isJudged: Bool { leftOut == nil && failure == nil }
@@ -78,6 +80,11 @@ public struct ExamReport: Sendable {
     /// True if the program was examined everywhere, and is nowhere bad.
     public var isPassed: Bool { !situations.contains { $0.verdict == .bad || $0.failure != nil } }
 
+    private var raftMultipliers: [Int] { situations.compactMap(\.raftMultiplier) }
+
+    /// The timing of the clusters; nil if every situation had a single agent.
+    private var timing: String? { raftMultipliers.isEmpty ? nil : ScenarioRun.timing(raftMultipliers) }
+
     private static func situations(of baseline: String) throws(SettingError) -> [JSONValue] {
         let found = JSONValue.reading(Array(baseline.utf8))?["situations"]?.elements ?? []
         if found.isEmpty { throw SettingError("this is no report of an exam in JSON") }
@@ -123,6 +130,7 @@ extension ExamReport: CustomStringConvertible {
                 lines.append("\(title) \(reason): \(group.map(\.name).joined(separator: ", "))")
             }
         }
+        if let timing { lines.append("Clusters ran with \(timing).") }
         for flaw in flaws {
             lines += [
                 "", "\(flaw.verdict.rawValue): \(flaw.rule.name) (\(flaw.situations.joined(separator: ", ")))",
@@ -142,7 +150,7 @@ extension ExamReport: CustomStringConvertible {
 
     public var junit: String {
         JUnit.xml(
-            "exam of \(program)",
+            "exam of \(program)", raftMultipliers: raftMultipliers,
             situations.map { situation in
                 let details = situation.findings.filter { $0.verdict == .bad }.map {
                     "\($0.rule.name): \($0.words)\n\($0.rule.why)\n\($0.rule.advice)"
@@ -176,8 +184,8 @@ extension ExamReport: CustomStringConvertible {
             ]
         }
         return [
-            "program": .string(program), "seconds": .seconds(lasted), "flaws": .array(flaws),
-            "situations": .array(situations),
+            "program": .string(program), "seconds": .seconds(lasted), "timing": timing.map(JSONValue.string) ?? .null,
+            "flaws": .array(flaws), "situations": .array(situations),
         ]
     }
 }

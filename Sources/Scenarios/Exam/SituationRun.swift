@@ -242,7 +242,8 @@ final class SituationRun {
             ExamReport.Situation(
                 name: situation.title, about: run?.scenario.about ?? situation.about,
                 findings: findings.worstFirst(by: \.verdict), leftOut: nil, failure: nil,
-                picture: run?.picture(of: observed) ?? .null))
+                picture: run?.picture(of: observed) ?? .null,
+                raftMultiplier: run.flatMap { $0.agents.count > 1 ? $0.raftMultiplier : nil }))
     }
 
     private func leaveOut(_ reason: String) { end(because: reason, failure: nil) }

@@ -7,13 +7,18 @@ enum JUnit {
     /// A check, with its failure if it has failed, and the reason if it was not really tested.
     typealias Case = (name: String, failure: (message: String, details: String)?, skipped: String?)
 
-    static func xml(_ title: String, _ cases: [Case]) -> String {
+    /// - Parameter raftMultipliers: those of the clusters that the checks ran on.
+    static func xml(_ title: String, raftMultipliers: [Int], _ cases: [Case]) -> String {
         let title = escape(title)
         var xml = """
             <?xml version="1.0" encoding="UTF-8"?>
             <testsuite name="\(title)" tests="\(cases.count)" failures="\(cases.count { $0.failure != nil })">
 
             """
+        if !raftMultipliers.isEmpty {
+            let value = Set(raftMultipliers).sorted().map(String.init).joined(separator: ",")
+            xml += "  <properties><property name=\"raft_multiplier\" value=\"\(value)\"/></properties>\n"
+        }
         for (name, failure, skipped) in cases {
             xml += "  <testcase classname=\"\(title)\" name=\"\(escape(name))\""
             guard let failure else {
@@ -79,7 +84,9 @@ extension ScenarioRun {
         }
         let others =
             flaws.map { (name: $0, found: Optional($0), gap: String?.none) } + [("comes to rest", trouble?.reason, nil)]
-        return JUnit.xml(title, (expected + others).map { ($0.name, $0.found.map { ($0, description) }, $0.gap) })
+        return JUnit.xml(
+            title, raftMultipliers: [raftMultiplier],
+            (expected + others).map { ($0.name, $0.found.map { ($0, description) }, $0.gap) })
     }
 
     private var value: JSONValue { value(with: []) }
@@ -89,8 +96,8 @@ extension ScenarioRun {
         var members: [(name: String, value: JSONValue)] = [
             ("scenario", .string(title)), ("about", .string(scenario.about)), ("seed", .number("\(seed)")),
             ("result", .string(outcome.rawValue)), ("seconds", .seconds(lasted)), ("command", .string(command)),
-            ("trace", .string(trace)), ("agents", .array(agents.indices.map(agent))),
-            ("instances", .array(instances.map(instance))),
+            ("raft_multiplier", .number(raftMultiplier)), ("trace", .string(trace)),
+            ("agents", .array(agents.indices.map(agent))), ("instances", .array(instances.map(instance))),
             ("loads", .array(scenario.loads.indices.map(load) + others)),
             ("faults", .array(timeline.faults.map { band($0) })), ("links", .array(links.map(change))),
             ("steps", .array(steps)), ("locks", .array(timeline.locks.map { lock($0) })),

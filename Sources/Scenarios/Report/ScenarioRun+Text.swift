@@ -36,7 +36,13 @@ extension ScenarioRun: CustomStringConvertible {
         let steps = missing == 0 ? "" : ", \(missing) of \(scenario.steps.count) steps did not happen"
         let gaps = holds ? checks.count { $0.gap != nil } : 0
         let untested = gaps == 0 ? "" : ", \(gaps) of \(checks.count) expectations not tested"
-        return "\(title) \(words): seed \(seed), \(Self.time(lasted)) of virtual time\(load)\(steps)\(untested)"
+        let conditions = "seed \(seed), \(Self.time(lasted)) of virtual time, \(Self.timing([raftMultiplier]))"
+        return "\(title) \(words): \(conditions)\(load)\(steps)\(untested)"
+    }
+
+    /// Names the multipliers of one or more runs: `raft_multiplier 1 and 5`.
+    static func timing(_ multipliers: [Int]) -> String {
+        "raft_multiplier " + Set(multipliers).sorted().map(String.init).joined(separator: " and ")
     }
 
     var title: String { scenario.source.name.isEmpty ? "Scenario" : scenario.source.name }

@@ -11,6 +11,8 @@ struct ExpectationCheck {
     private var falseSince: Duration?
     /// The longest time for which it was false.
     private(set) var longest = Duration.zero
+    /// True if it was still false when it was last measured, so that `longest` is only a lower bound.
+    private(set) var isCutOff = false
     /// When the expectation was broken; nil if it holds.
     private(set) var brokenAt: Duration?
     /// The latest measurement, such as `12%`.
@@ -43,6 +45,7 @@ struct ExpectationCheck {
             let holds = measure(expected, run)
             let since = falseSince ?? run.now
             longest = max(longest, run.now - since)
+            isCutOff = run.now - since >= longest && !holds
             if holds {
                 falseSince = nil
                 return
@@ -277,6 +280,9 @@ struct Tally {
 
     /// The longest time for which any client got no good answer.
     func outage(at now: Duration) -> Duration { outages.values.reduce(longestOutage) { max($0, now - $1) } }
+
+    /// Returns true if the longest outage has not ended, so that `outage` is only a lower bound.
+    func isOutageCutOff(at now: Duration) -> Bool { outage(at: now) > longestOutage }
 
     /// - Parameter event: the number of the first event that counts.
     init(from event: Int) { (next, tail) = (event, event) }

@@ -12,10 +12,19 @@ package struct ScenarioComparison: Sendable {
     private enum Unit { case percent, milliseconds, count }
     private let rows: [(values: [String], runs: [Figures])]
 
+    private struct Measurement: Sendable, Comparable {
+        let value: Double
+        /// True if the measurement stopped at a limit or at the end of the run, so that the true value is higher.
+        var isCutOff = false
+
+        static func < (a: Self, b: Self) -> Bool { a.value == b.value ? !a.isCutOff && b.isCutOff : a.value < b.value }
+    }
+
     /// The numbers of one run that people compare.
     private struct Figures: Sendable {
         /// A number for each column.
-        let numbers: [Double]
+        let numbers: [Measurement]
+        let raftMultiplier: Int
         /// The first thing that broke; nil if everything held.
         let complaint: String?
 
@@ -27,11 +36,18 @@ package struct ScenarioComparison: Sendable {
                 return tally
             }
             // Blocking queries have no answer for minutes, even if all is well.
-            let outages = zip(run.scenario.loads, tallies).map { $0.clients.block ? .zero : $1.outage(at: run.lasted) }
-            let waits = awaited.map { run.checks[$0].longest }
-            let shares = tallies.map { 100 * Double($0.errors) / Double(max(1, $0.answers)) }
-            let times = ([outages.max() ?? .zero] + waits).map { Double($0.milliseconds) }
-            numbers = shares + times + [Double(run.questions)]
+            let outages = zip(run.scenario.loads, tallies).filter { !$0.0.clients.block }.map { _, tally in
+                let outage = Double(tally.outage(at: run.lasted).milliseconds)
+                return Measurement(value: outage, isCutOff: tally.isOutageCutOff(at: run.lasted))
+            }
+            let waits = awaited.map { number in
+                let check = run.checks[number]
+                return Measurement(value: Double(check.longest.milliseconds), isCutOff: check.isCutOff)
+            }
+            let shares = tallies.map { Measurement(value: 100 * Double($0.errors) / Double(max(1, $0.answers))) }
+            let outage = outages.max() ?? Measurement(value: 0)
+            numbers = shares + [outage] + waits + [Measurement(value: Double(run.questions))]
+            raftMultiplier = run.raftMultiplier
             complaint = run.holds ? nil : run.failures.first ?? run.outcome.rawValue
         }
     }
@@ -86,6 +102,9 @@ package struct ScenarioComparison: Sendable {
     private static let mostRuns = 100_000.0
     private static let batch = 64
 
+    /// The `raft_multiplier` of the runs, such as `raft_multiplier 5`.
+    package var timing: String { ScenarioRun.timing(rows.flatMap { $0.runs.map(\.raftMultiplier) }) }
+
     /// The results as a table, with a line for each combination of values.
     package var table: [[String]] {
         [names + titles + [""]]
@@ -100,30 +119,33 @@ package struct ScenarioComparison: Sendable {
             }
     }
 
-    private static func sum(_ runs: [Figures], _ number: Int) -> (median: Double, worst: Double) {
+    private static func sum(_ runs: [Figures], _ number: Int) -> (median: Measurement, worst: Measurement) {
         let sorted = runs.map { $0.numbers[number] }.sorted()
         return (sorted[sorted.count / 2], sorted[sorted.count - 1])
     }
 
-    private func text(_ value: Double, _ number: Int) -> String {
+    private func text(_ measured: Measurement, _ number: Int) -> String {
         switch columns[number].unit {
-        case .count: "\(Int(value))"
-        case .milliseconds: ScenarioRun.time(.milliseconds(Int(value)))
-        case .percent: value.short + "%"
+        case .count: "\(Int(measured.value))"
+        case .milliseconds: (measured.isCutOff ? "> " : "") + ScenarioRun.time(.milliseconds(Int(measured.value)))
+        case .percent: measured.value.short + "%"
         }
     }
 
-    /// The same as JSON. Shares are in percent, and times in milliseconds.
+    /// The same as JSON. Shares are in percent, and times in milliseconds. `cut_off` names the columns whose numbers are
+    /// only lower bounds.
     package var json: String {
         let rows = rows.map { values, runs -> JSONValue in
             let sums = titles.indices.map { Self.sum(runs, $0) }
-            let numbers = { (numbers: [Double]) in
-                JSONValue.object(zip(titles, numbers).map { ($0, .number($1.short)) })
+            let numbers = { (numbers: [Measurement]) in
+                JSONValue.object(zip(titles, numbers).map { ($0, .number($1.value.short)) })
             }
+            let cutOff = zip(titles, sums).filter { $1.median.isCutOff || $1.worst.isCutOff }.map(\.0)
             return [
                 "values": .object(zip(names, values).map { ($0, .string($1)) }), "runs": .number(runs.count),
                 "held": .number(runs.count { $0.complaint == nil }), "median": numbers(sums.map(\.median)),
-                "worst": numbers(sums.map(\.worst)),
+                "worst": numbers(sums.map(\.worst)), "cut_off": .array(cutOff.map(JSONValue.string)),
+                "raft_multiplier": .number(runs[0].raftMultiplier),
             ]
         }
         return JSONValue.array(rows).compact

@@ -19,6 +19,8 @@ public struct ScenarioRun: Sendable {
     public let scenario: Scenario
     /// The seed of the run. The same seed gives the same run.
     public let seed: UInt64
+    /// The servers' `performance.raft_multiplier`. Elections, and the outages that they cause, scale with it.
+    public let raftMultiplier: Int
     /// The broken expectations, with the findings; empty if everything held.
     public var failures: [String] {
         switch trouble {
@@ -60,6 +62,7 @@ public struct ScenarioRun: Sendable {
     init(_ running: RunningScenario, _ trouble: (outcome: Outcome, reason: String)?) {
         scenario = running.scenario
         seed = running.testbed.seed
+        raftMultiplier = running.testbed.raftMultiplier
         self.trouble = trouble
         let texts = zip(running.scenario.expectations, running.checks).compactMap { expectation, check in
             let what = expectation.text

@@ -24,22 +24,30 @@ package struct Variation: Sendable {
         if found.isEmpty {
             // Fields with their default values are not in the file. The others refuse a field that they don't have.
             let value = self.values[0]
-            found = file.places(for: words).filter { path in
-                (try? Scenario(file.changing(path[...]) { $0.reading(value) }, at: "").check()) != nil
-            }
+            let accepts = { (path: [String]) in (try? Scenario(file.setting(path, to: value), at: "").check()) != nil }
+            found = file.places(for: words).filter(accepts)
+            if found.isEmpty { found = Self.settings(matching: words).filter(accepts) }
         }
         if let exact = found.first(where: { $0 == words }) { found = [exact] }
         path = found.first ?? []
+        if path.count > 1, path[0] == "config", case .string? = file["config"] {
+            throw SettingError("must be a block to vary \(name), not a text", field: "config")
+        }
         if found.count == 1 { return }
         if found.isEmpty {
             try scenario.check()
             // Only the last word can be misspelt among so many others.
             let near = NearestWord.to(words.last ?? "", among: fields.compactMap(\.last))
             let names = Self.list(near == nil ? fields : fields.filter { $0.last == near })
-            let words = "; settings of Consul need their stanza, such as dns_config.max_stale, or config.max_query_time"
-            throw SettingError("no field \(name) can be \(self.values[0]); there are \(names)\(words)")
+            throw SettingError("no field \(name) can be \(self.values[0]); there are \(names); and Consul's settings")
         }
         throw SettingError("\(name) can be \(Self.list(found))")
+    }
+
+    /// Returns the paths of Consul's settings that the words can mean.
+    private static func settings(matching words: [String]) -> [[String]] {
+        let paths = Testbed.settings(named: words.last ?? "").map { ["config"] + $0 }
+        return paths.filter { $0.contains(inOrder: words) }
     }
 
     private static func list(_ paths: [[String]]) -> String {
@@ -49,7 +57,7 @@ package struct Variation: Sendable {
 
     private static let mostNames = 20
 
-    func applied(_ value: String, to file: JSONValue) -> JSONValue { file.changing(path[...]) { $0.reading(value) } }
+    func applied(_ value: String, to file: JSONValue) -> JSONValue { file.setting(path, to: value) }
 }
 
 extension JSONValue {
@@ -86,8 +94,13 @@ extension JSONValue {
         return places.prefix(Self.mostPlaces).unique
     }
 
+    /// Returns the scenario's file with a new value for a field. A release, such as 1.20, only looks like a number.
+    fileprivate func setting(_ path: [String], to text: String) -> JSONValue {
+        changing(path[...]) { path.last == "consul_version" ? .string(text) : $0.reading(text) }
+    }
+
     /// Returns the value that a text stands for in the place of this one.
-    fileprivate func reading(_ text: String) -> JSONValue {
+    private func reading(_ text: String) -> JSONValue {
         if case .string = self { return .string(text) }
         let value = JSONValue.reading(Array(text.utf8)) ?? .string(text)
         return if case .number = value { value } else if case .bool = value { value } else { .string(text) }

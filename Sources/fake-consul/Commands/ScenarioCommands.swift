@@ -126,6 +126,7 @@ enum ScenarioPlayer {
         for file in files { try Subcommand.write(comparison.json, to: file) }
         if seeds.count > 1 { Terminal.print("The median of all seeds, and the worst in brackets:") }
         Terminal.table(comparison.table).forEach(Terminal.print)
+        Terminal.print("Clusters ran with \(comparison.timing).")
     }
 
     private static func range(_ text: String) throws -> (Int, Int) {

@@ -120,6 +120,9 @@ extension Subcommand {
                 ] + Array(repeating: "-", count: 6) + [http.isEmpty ? "none: sim listen \(first)" : http + " ..."])
         }
         var lines = Terminal.table(rows)
+        let servers = cluster.list("agents").filter { $0.text("role") == "server" }
+        let multipliers = servers.map { $0.text("raft_multiplier") }.unique
+        if !multipliers.isEmpty { lines.append("Timing: raft_multiplier " + multipliers.joined(separator: " and ")) }
         let releases = Dictionary(grouping: cluster.list("agents")) { $0.text("consul_version") }
         for (release, agents) in releases.sorted(by: { $0.key < $1.key }) where releases.count > 1 {
             lines.append("Consul \(release): " + agents.map { $0.text("name") }.joined(separator: ", "))

@@ -44,6 +44,35 @@ struct ScenarioComparisonTests {
         expect(Double(table[2][3].dropLast()) ?? 0 > 15, "\(table)")
     }
 
+    @Test func timeThatEndsAtItsLimit_isShownAsALowerBound() throws {
+        let scenario = try Scenario(
+            parsing: """
+                step { at = "1s"  crash = "leader" }
+                expect { that = "leader elected"  within = "4s" }
+                """)
+        let variation = try Variation("raft_multiplier=1,5", in: scenario)
+        let comparison = try ScenarioComparison(scenario, [variation], seeds: 1...1) { _ in }
+        expectEqual(comparison.table[0][2], "until leader elected")
+        expect(Double(comparison.table[1][2].dropLast()) ?? 4 < 4, "\(comparison.table)")
+        expectEqual(comparison.table[2][2], "> 4.0s")
+        expectEqual(comparison.timing, "raft_multiplier 1 and 5")
+        let rows = try require(JSONValue.reading(Array(comparison.json.utf8))).elements
+        expectEqual(rows.map { $0.list("cut_off").map(\.text) }, [[], ["until leader elected"]])
+    }
+
+    @Test func release_isVaried_althoughTheFileNamesNone() throws {
+        expectEqual(
+            try Self.table("consul_version=1.16,1.20,2.0").map(\.[0]), ["consul_version", "1.16", "1.20", "2.0"])
+    }
+
+    @Test func everyReport_namesTheMultiplier() throws {
+        let run = try Self.scenario().run()
+        expectEqual(run.raftMultiplier, 5)
+        expect(run.description.contains("raft_multiplier 5"), "\(run)")
+        expect(run.json.contains(#""raft_multiplier":5"#) && run.html.contains(#""raft_multiplier":5"#))
+        expect(run.junit.contains(#"<property name="raft_multiplier" value="5"/>"#))
+    }
+
     @Test func watchers_askLessOften_withALowerRate() throws {
         let scenario = try Scenario(named: "flapping-service")
         let variation = try Variation("rate=10/s,4/m", in: scenario)
@@ -67,6 +96,8 @@ struct ScenarioComparisonTests {
             ("step.crash=all", "step.1.crash"), ("value=2", "step.2.value"),
             ("consistency=stale", "load.audit.consistency"),
             ("performance.raft_multiplier=5", "config.performance.raft_multiplier"),
+            ("raft_multiplier=1,5", "config.performance.raft_multiplier"), ("consul_version=1.20", "consul_version"),
+            ("write_rate=10", "config.limits.request_limits.write_rate"),
             ("config.dns_config.service_ttl.web=5s", "config.dns_config.service_ttl.web"),
         ] { try expectEqual(Variation(name, in: scenario).name, path) }
     }

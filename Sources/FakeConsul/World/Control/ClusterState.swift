@@ -44,6 +44,8 @@ public struct AgentState: Hashable, Sendable, JSONConvertible, JSONWritable {
     public var process: MachineCondition
     /// The Consul release that the agent behaves as.
     public var consulVersion: ConsulRelease
+    /// The agent's `performance.raft_multiplier`, which scales the timeouts of elections.
+    public var raftMultiplier: Int
     /// The first address of the agent's HTTP API.
     public var http: String
     /// The state of Raft; nil for client agents and dead servers.
@@ -57,7 +59,7 @@ public struct AgentState: Hashable, Sendable, JSONConvertible, JSONWritable {
             merging: [
                 "name": name, "node": node, "datacenter": datacenter, "role": isServer ? "server" : "client",
                 "leader": isLeader, "process": process.rawValue, "http": http,
-                "consul_version": consulVersion.description,
+                "consul_version": consulVersion.description, "raft_multiplier": raftMultiplier,
             ], raft.map { ["raft": $0] } ?? [:], ["members": members])
     }
 }
@@ -251,8 +253,8 @@ extension Cluster {
         return AgentState(
             name: agent.name, node: agent.identity.nodeName, datacenter: agent.identity.datacenter,
             isServer: agent.identity.isServer, isLeader: isLeader, process: links[agent.machine],
-            consulVersion: agent.identity.release, http: agent.identity.httpAddress,
-            raft: isRunning ? agent.server.map(raftState) : nil,
+            consulVersion: agent.identity.release, raftMultiplier: agent.configuration.performance.raftMultiplier,
+            http: agent.identity.httpAddress, raft: isRunning ? agent.server.map(raftState) : nil,
             members: !isRunning || agents.count > Self.mostListed
                 ? [] : members(seenBy: agent).map { MemberState(name: $0.name, status: $0.status.state) })
     }

@@ -12,6 +12,14 @@ struct Stanza: Sendable {
     init<Part: ConfigurationPart>(_ part: Part.Type) { self.init { [Part.keys.map(\.field)] } }
 
     var fields: [ConfigurationField] { .all(groups()) }
+
+    /// Returns the paths of the keys with this name, in this stanza and in the tables below it.
+    func paths(of name: String) -> [[String]] {
+        fields.flatMap { field -> [[String]] in
+            guard case .table(let stanza) = field.kind else { return field.name == name ? [[name]] : [] }
+            return stanza.paths(of: name).map { [field.name] + $0 }
+        }
+    }
 }
 
 struct ConfigurationField {
