@@ -13,6 +13,8 @@ import sys
 import tempfile
 import time
 
+from simulated_cluster import free_ports, get, wait_for
+
 GUIDE = r"""
 # Create certificate authority
 openssl genrsa -out ca-key.pem 2048
@@ -98,6 +100,36 @@ def break_handshakes(address):
                 client.sendall(os.urandom(600))
 
 
+def check_auto_encrypt(binary, folder):
+    """A client agent without a certificate of its own serves one from the Connect CA."""
+    ca = f'ca_file = "{folder}/ca.pem"\nverify_outgoing = true\n'
+    serf, rpc, http, https = free_ports(4)
+    ports = f"serf_lan = {serf}  serf_wan = -1  server = {rpc}  http = {http}  dns = -1  grpc_tls = -1"
+    agents = {
+        "127.0.0.1": f"""server = true  bootstrap = true  auto_encrypt {{ allow_tls = true }}  ports {{ {ports} }}
+            cert_file = "{folder}/server.pem"  key_file = "{folder}/server-key.pem"
+            """,
+        "127.0.0.2": f"""retry_join = ["127.0.0.1"]  auto_encrypt {{ tls = true  ip_san = ["127.0.0.2"] }}
+            ports {{ {ports}  https = {https} }}
+            """}
+    processes = []
+    try:
+        for number, (address, settings) in enumerate(agents.items()):
+            processes.append(subprocess.Popen(
+                [binary, "agent", f"-node=n{number}", f"-bind={address}", f"-client={address}",
+                 f"-data-dir={folder}/n{number}", "-hcl", ca + settings], stdout=subprocess.DEVNULL))
+            roots = wait_for("the Connect CA", 60, lambda: get(f"http://127.0.0.1:{http}/v1/connect/ca/roots")["Roots"])
+        with open(os.path.join(folder, "root.pem"), "w") as file:
+            file.write(roots[0]["RootCert"])
+        command = ["curl", "-fsS", "--max-time", "10", "--cacert", "root.pem", f"https://127.0.0.2:{https}/v1/status/leader"]
+        wait_for("HTTPS with auto_encrypt", 60,
+                 lambda: subprocess.run(command, cwd=folder, capture_output=True).stdout.startswith(b'"127.0.0.1:'))
+    finally:
+        for process in processes:
+            process.kill()
+            process.wait()
+
+
 def main(binary):
     for tool in ["openssl", "curl"]:
         if shutil.which(tool) is None:
@@ -128,6 +160,7 @@ def main(binary):
             [binary, "agent", "-dev", f"-config-file={folder}/agent.hcl"], capture_output=True, text=True, timeout=20)
         words = "Failed to load cert/key pair: tls: private key does not match public key"
         assert refused.returncode == 1 and words in refused.stderr, (refused.returncode, refused.stderr)
+        check_auto_encrypt(binary, folder)
     print("HTTPS: curl is served, and refused without a certificate where one is required")
 
 

@@ -19,7 +19,7 @@ extension ServiceMesh {
                         PeeringStreams(of: leader),
                     ], last: [FederationExchange(of: leader, with: leader)]
                 )
-            }, leaves: { $0.leaves?.statuses ?? [] },
+            }, startAgent: AutoTLS.start, leaves: { $0.leaves?.statuses ?? [] },
             peerings: { agent in
                 guard let streams = agent.peerings else { return [] }
                 return streams.leader.store.peerings.all.map(streams.view)

@@ -126,6 +126,7 @@ final class World {
         case .command(let id, let news): cluster.commandReported(id, news)
         case .relay(let id, let answer?) where id.slot == RequestID.tunnelSlot: ended(id, answer)
         case .relay(let id, let answer): cluster.relayed(id, answer)
+        case .fetched(let agent, let request, let result): cluster.fetched(request, at: agent, result)
         case .reported(let number, let failure): cluster.requests.reported(number)?(failure)
         default: break
         }
@@ -138,7 +139,7 @@ final class World {
         switch fact {
         case .request(let request, let id, let agent?): received(request, id: id, at: agent)
         case .request(let request, let id, nil): receivedControl(request, id: id)
-        case .dns, .resolverAnswer, .probe, .command, .relay, .reported: report(fact)
+        case .dns, .resolverAnswer, .probe, .command, .relay, .fetched, .reported: report(fact)
         case .hangUp(let id): _ = clientHungUp(id)
         case .reload(let agent, let record, let files):
             reload(agent, with: try record.map { (record) throws(FormatError) in try record.load() }, files)
@@ -262,6 +263,7 @@ final class World {
         case .probe: break
         case .askResolver(let call): report(.resolverAnswer(call.number, nil))
         case .relay(let id, _): report(.relay(id, nil))
+        case .fetch(let agent, let request): report(.fetched(agent: agent, request, .refused(request)))
         case .meet(let number, _, _, _): report(.reported(number, "there are no other processes"))
         case .command(let id, .run): report(.command(id, .failed("commands need real time")))
         case .respond, .begin, .send, .end, .hangUp, .drop, .answerDNS, .keep, .file, .wipe, .cancelProbe, .command,

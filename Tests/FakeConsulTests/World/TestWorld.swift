@@ -33,6 +33,12 @@ final class TestWorld {
     private(set) var commands: [(id: CommandID, order: CommandOrder)] = []
     /// The requests for external servers.
     private(set) var relayed: [(id: RequestID, request: RelayRequest)] = []
+    /// The documents outside the simulation, by URL. Nothing listens at other URLs.
+    var documents: [String: FetchResult] = [:]
+    /// True to leave fetches without a result.
+    var holdsFetches = false
+    /// The fetches of all agents, in order.
+    private(set) var fetches: [(agent: Int, request: FetchRequest)] = []
     /// How connections broke.
     private(set) var hangUps: [RequestID: HangUp] = [:]
     /// True for each agent whose listeners are closed by a wire rule.
@@ -124,6 +130,10 @@ final class TestWorld {
         case .askResolver(let call): resolverCalls.append(call)
         case .command(let id, let order): commands.append((id, order))
         case .relay(let id, let request): relayed.append((id, request))
+        case .fetch(let agent, let request):
+            fetches.append((agent, request))
+            if holdsFetches { break }
+            world.report(.fetched(agent: agent, request, documents[request.url] ?? .refused(request)))
         case .hangUp(let id, let manner, _): hangUps[id] = manner
         case .closePort(let agent): deaf[agent] = true
         case .openPort(let agent): deaf[agent] = false

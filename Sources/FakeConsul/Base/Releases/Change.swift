@@ -10,7 +10,7 @@ package enum Change: Int, CaseIterable, Sendable {
     // Settings of agents
     case dnsToken, defaultsVerifyServerHostname, intentionPolicy, logStoreChoice, serviceLocality,
         tenancyMetricsSetting, preVote, datacenterWarning, validationTexts, newSettings, virtualRanges, federationPause,
-        connectionLimit, featureGates
+        noCloudSettings, connectionLimit, featureGates
     // Services, nodes and checks
     case namedPorts, serviceNameRequired, checksFollowSessions, readableNodesOnly, catalogOfPeers, samenessGroups,
         passingAtServers, hostRewrite, exportedServices, importedServices, aliasInErrors, meshPorts, portAddresses,

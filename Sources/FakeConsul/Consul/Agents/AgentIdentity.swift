@@ -24,6 +24,8 @@ struct AgentIdentity: Sendable {
     var serfWANPort: Int
     /// The first HTTP address that the agent listens on, as `host:port`.
     var httpAddress = ""
+    /// The addresses that the shell has opened for the agent.
+    var listeners = ListenerAddresses()
     var release: ConsulRelease
 
     /// Changes a client agent's address to one that no other agent has.
@@ -32,4 +34,14 @@ struct AgentIdentity: Sendable {
         bytes[1] &+= 1
         address = IPAddress(bytes: bytes)?.description ?? address
     }
+}
+
+/// The addresses of an agent's open listeners, as `host:port` or the path of a socket. Unlike the configured ones, they
+/// have the ports that the system has chosen.
+struct ListenerAddresses: Sendable, BinaryRecord {
+    var http: [String] = []
+    var https: [String] = []
+    var dns: [String] = []
+
+    mutating func fields(_ io: inout some BinaryFields) { io(&http, &https, &dns) }
 }

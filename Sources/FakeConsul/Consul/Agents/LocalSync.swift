@@ -181,6 +181,8 @@ struct LocalSyncQueue: Sendable {
     /// True while a sync is starting or ending. New syncs have to wait.
     var isAdvancing = false
     private(set) var origin: Origin?
+    /// The number of syncs that have ended.
+    private(set) var endedCount: UInt64 = 0
     private var lastTicket: UInt64 = 0
     private var openTickets: Set<UInt64> = []
 
@@ -207,6 +209,7 @@ struct LocalSyncQueue: Sendable {
         guard let run, let origin else { return nil }
         self.run = nil
         self.origin = nil
+        endedCount += 1
         if case .request(let ticket) = origin { openTickets.remove(ticket) }
         return (origin, run.failure)
     }

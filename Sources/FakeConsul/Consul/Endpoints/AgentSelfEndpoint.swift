@@ -25,7 +25,7 @@ enum AgentSelfEndpoint: Endpoint {
         let coordinate = configuration.agent.disableCoordinates ? nil : cluster.coordinate(of: agent)
         return .json { json in
             json.object { json in
-                json.member("Config", config)
+                json.append(["Config": config])
                 json.member("DebugConfig", JSONValue.object(debugConfiguration))
                 json.member("Coord", coordinate)
                 json.member("Member", member)

@@ -7,7 +7,10 @@ struct DebugConfiguration {
 
     var members: [(name: String, value: JSONValue)] {
         let gossip = [gossip("LAN", configuration.gossipLAN), gossip("WAN", configuration.gossipWAN)]
-        let parts = [itself, network, acl, behavior, interfaces, cluster, others]
+        let parts = [
+            itself, network, listeners, acl, behavior, interfaces, cluster, others, security, mesh, rates, fixed,
+            definitions,
+        ]
         return (parts + gossip + newer).flatMap { $0.map { (name: $0.key, value: $0.value.document) } }
     }
 
@@ -28,6 +31,7 @@ struct DebugConfiguration {
             release.with(.intentionPolicy, ["DefaultIntentionPolicy": connect.defaultIntentionPolicy]),
             release.with(.preVote, ["RaftPreVoteDisabled": configuration.raft.disablePreVote]),
             release.with(.keyChecks, ["DisableKVKeyValidation": configuration.http.disableKVKeyValidation]),
+            release.has(.noCloudSettings) ? [:] : ["Cloud": cloud],
             release.with(.newSettings, ["EnableXDSLoadBalancing": configuration.performance.enableXDSLoadBalancing]),
         ]
     }
@@ -35,7 +39,8 @@ struct DebugConfiguration {
     private var itself: JSONMembers {
         [
             "Datacenter": identity.datacenter, "PrimaryDatacenter": configuration.identity.primaryDatacenter,
-            "NodeName": identity.nodeName, "NodeID": identity.nodeID, "NodeMeta": configuration.identity.nodeMeta,
+            "NodeName": identity.nodeName, "NodeID": identity.nodeID,
+            "NodeMeta": configuration.identity.nodeMeta.document.hidingSecrets,
             "DataDir": configuration.identity.dataDirectory, "PidFile": configuration.identity.pidFile,
             "DisableHostNodeID": configuration.identity.disableHostNodeID,
             "Experiments": configuration.identity.experiments, "Revision": identity.release.build.revision,
@@ -57,14 +62,12 @@ struct DebugConfiguration {
             "SerfAdvertiseAddrWAN": "tcp://\(addresses.advertiseWAN.description(port: identity.serfWANPort))",
             "SerfBindAddrLAN": "tcp://\(addresses.serfLAN.description(port: identity.serfLANPort))",
             "SerfBindAddrWAN": "tcp://\(addresses.serfWAN.description(port: identity.serfWANPort))",
-            "TaggedAddresses": addresses.tagged, "TranslateWANAddrs": addresses.translateWAN,
-            "HTTPAddrs": ["tcp://\(identity.httpAddress)"], "UnixSocketGroup": addresses.unixSocket.group,
-            "UnixSocketMode": addresses.unixSocket.mode, "UnixSocketUser": addresses.unixSocket.user,
-            "DNSPort": ports.dns, "HTTPPort": ports.http, "HTTPSPort": ports.https, "GRPCPort": ports.grpc,
-            "GRPCTLSPort": ports.grpcTLS, "SerfPortLAN": ports.serfLAN, "SerfPortWAN": ports.serfWAN,
-            "ServerPort": ports.server, "ConnectSidecarMinPort": ports.sidecar.lowerBound,
-            "ConnectSidecarMaxPort": ports.sidecar.upperBound, "ExposeMinPort": ports.expose.lowerBound,
-            "ExposeMaxPort": ports.expose.upperBound,
+            "TaggedAddresses": addresses.tagged.document.hidingSecrets, "TranslateWANAddrs": addresses.translateWAN,
+            "UnixSocketGroup": addresses.unixSocket.group, "UnixSocketMode": addresses.unixSocket.mode,
+            "UnixSocketUser": addresses.unixSocket.user, "GRPCPort": ports.grpc, "GRPCTLSPort": ports.grpcTLS,
+            "SerfPortLAN": ports.serfLAN, "SerfPortWAN": ports.serfWAN, "ServerPort": ports.server,
+            "ConnectSidecarMinPort": ports.sidecar.lowerBound, "ConnectSidecarMaxPort": ports.sidecar.upperBound,
+            "ExposeMinPort": ports.expose.lowerBound, "ExposeMaxPort": ports.expose.upperBound,
         ]
     }
 
@@ -76,7 +79,7 @@ struct DebugConfiguration {
             "ACLResolverSettings": [
                 "ACLsEnabled": acl.isEnabled, "ACLDefaultPolicy": acl.defaultPolicy, "ACLDownPolicy": acl.downPolicy,
                 "Datacenter": identity.datacenter, "NodeName": identity.nodeName, "ACLPolicyTTL": acl.policyTTL,
-                "ACLRoleTTL": acl.roleTTL, "ACLTokenTTL": acl.tokenTTL,
+                "EnterpriseMeta": [:] as JSONMembers, "ACLRoleTTL": acl.roleTTL, "ACLTokenTTL": acl.tokenTTL,
             ] as JSONMembers,
             "ACLTokens": JSONValue.object(
                 merging: [
@@ -97,9 +100,9 @@ struct DebugConfiguration {
             "DisableCoordinates": agent.disableCoordinates, "DisableRemoteExec": agent.disableRemoteExec,
             "DisableUpdateCheck": agent.disableUpdateCheck, "EnableAgentTLSForChecks": agent.enableAgentTLSForChecks,
             "EnableCentralServiceConfig": agent.enableCentralServiceConfig, "EnableDebug": agent.enableDebug,
-            "SessionTTLMin": agent.sessionTTLMin, "SyncCoordinateIntervalMin": agent.coordinateIntervalMin,
-            "UseStreamingBackend": agent.useStreamingBackend, "ConnectEnabled": configuration.connect.isEnabled,
-            "ConnectCAProvider": configuration.connect.caProvider,
+            "SessionTTLMin": configuration.settings.duration("session_ttl_min"),
+            "SyncCoordinateIntervalMin": agent.coordinateIntervalMin, "UseStreamingBackend": agent.useStreamingBackend,
+            "ConnectEnabled": configuration.connect.isEnabled, "ConnectCAProvider": configuration.connect.caProvider,
             "LeaveDrainTime": configuration.performance.leaveDrainTime, "LeaveOnTerm": configuration.leave.onTerminate,
             "SkipLeaveOnInt": configuration.leave.skipOnInterrupt,
             "CheckDeregisterIntervalMin": checks.deregisterIntervalMin, "CheckOutputMaxSize": checks.outputMaxSize,
@@ -125,7 +128,7 @@ struct DebugConfiguration {
             "DNSCacheMaxAge": dns.cacheMaxAge, "AllowWriteHTTPFrom": http.allowWriteFrom.map(\.description),
             "DisableHTTPUnprintableCharFilter": http.disableUnprintableFilter,
             "HTTPBlockEndpoints": http.blockEndpoints, "HTTPMaxHeaderBytes": http.maxHeaderBytes,
-            "HTTPResponseHeaders": http.responseHeaders, "HTTPUseCache": http.useCache,
+            "HTTPResponseHeaders": http.responseHeaders.document.hidingSecrets, "HTTPUseCache": http.useCache,
             "HTTPMaxConnsPerClient": limits.httpMaxConnectionsPerClient,
             "HTTPSHandshakeTimeout": limits.httpsHandshakeTimeout, "KVMaxValueSize": limits.kvMaxValueSize,
             "TxnMaxReqLen": limits.txnMaxRequestLength, "RPCHandshakeTimeout": limits.rpcHandshakeTimeout,
@@ -148,10 +151,11 @@ struct DebugConfiguration {
         let (server, autopilot, raft) = (configuration.server, configuration.autopilot, configuration.raft)
         let slowness = configuration.performance.raftMultiplier
         return [
-            "RetryJoinLAN": join.lan, "RetryJoinWAN": join.wan, "RetryJoinIntervalLAN": join.lanInterval,
-            "RetryJoinIntervalWAN": join.wanInterval, "RetryJoinMaxAttemptsLAN": join.lanMaxAttempts,
-            "RetryJoinMaxAttemptsWAN": join.wanMaxAttempts, "RejoinAfterLeave": join.rejoinAfterLeave,
-            "ReconnectTimeoutLAN": leave.reconnectTimeoutLAN, "ReconnectTimeoutWAN": leave.reconnectTimeoutWAN,
+            "RetryJoinLAN": join.lan.map(Self.hidingCredentials), "RetryJoinWAN": join.wan.map(Self.hidingCredentials),
+            "RetryJoinIntervalLAN": join.lanInterval, "RetryJoinIntervalWAN": join.wanInterval,
+            "RetryJoinMaxAttemptsLAN": join.lanMaxAttempts, "RetryJoinMaxAttemptsWAN": join.wanMaxAttempts,
+            "RejoinAfterLeave": join.rejoinAfterLeave, "ReconnectTimeoutLAN": leave.reconnectTimeoutLAN,
+            "ReconnectTimeoutWAN": leave.reconnectTimeoutWAN,
             "AdvertiseReconnectTimeout": leave.advertisedReconnectTimeout,
             "DisableKeyringFile": configuration.encryption.disableKeyringFile, "EncryptKey": "hidden",
             "ServerMode": server.isEnabled, "Bootstrap": server.bootstrap, "BootstrapExpect": server.bootstrapExpect,
@@ -168,8 +172,7 @@ struct DebugConfiguration {
             "ConsulRaftElectionTimeout": raft.electionTimeout * slowness,
             "ConsulRaftLeaderLeaseTimeout": raft.leaderLeaseTimeout * slowness, "RaftProtocol": raft.protocolVersion,
             "RaftSnapshotInterval": raft.snapshotInterval, "RaftSnapshotThreshold": raft.snapshotThreshold,
-            "RaftTrailingLogs": raft.trailingLogs,
-            "RaftLogStoreConfig": ["Backend": raft.logStore.backend] as JSONMembers,
+            "RaftTrailingLogs": raft.trailingLogs, "RaftLogStoreConfig": logStore,
             "RPCProtocol": raft.rpcProtocolVersion, "RPCHoldTimeout": configuration.performance.rpcHoldTimeout,
         ]
     }
@@ -183,11 +186,15 @@ struct DebugConfiguration {
             "RequestLimitsMode": modes[configuration.limits.requests.mode] ?? 0,
             "Logging": [
                 "EnableSyslog": configuration.agent.enableSyslog, "LogFilePath": log.file, "LogJSON": log.json,
-                "LogLevel": log.levelName, "Name": "", "SyslogFacility": configuration.agent.syslogFacility,
+                "LogRotateBytes": log.rotateBytes, "LogRotateDuration": log.rotateDuration,
+                "LogRotateMaxFiles": log.rotateMaxFiles, "LogLevel": log.levelName, "Name": "",
+                "SyslogFacility": configuration.agent.syslogFacility,
             ] as JSONMembers,
             "UIConfig": [
                 "ContentPath": ui.contentPath, "Dir": ui.directory, "Enabled": ui.isEnabled,
-                "MetricsProvider": ui.metricsProvider,
+                "MetricsProvider": ui.metricsProvider, "MetricsProviderFiles": ui.metricsProviderFiles,
+                "MetricsProviderOptionsJSON": ui.metricsProviderOptionsJSON, "MetricsProxy": metricsProxy,
+                "DashboardURLTemplates": ui.dashboardURLTemplates.document.hidingSecrets,
             ] as JSONMembers,
             "Reporting": JSONValue.object(
                 merging: ["License": ["Enabled": false] as JSONMembers],
@@ -200,9 +207,9 @@ struct DebugConfiguration {
                     "StatsiteAddr": telemetry.statsiteAddress, "EnableHostMetrics": telemetry.enableHostMetrics,
                     "AllowedPrefixes": telemetry.allowedPrefixes, "BlockedPrefixes": telemetry.blockedPrefixes,
                     "DogstatsdAddr": telemetry.dogstatsdAddress, "DogstatsdTags": telemetry.dogstatsdTags,
-                    "RetryFailedConfiguration": telemetry.retryFailedConnection,
-                    "PrometheusOpts": ["Expiration": telemetry.prometheusRetentionTime] as JSONMembers,
-                ],
+                    "RetryFailedConfiguration": telemetry.retryFailedConnection, "PrometheusOpts": prometheus,
+                    "Disable": false,
+                ], circonus,
                 identity.release.with(
                     .tenancyMetricsSetting, ["DisablePerTenancyUsageMetrics": telemetry.disablePerTenancyUsageMetrics]),
                 identity.release.with(.certificateMetrics, certificates)),

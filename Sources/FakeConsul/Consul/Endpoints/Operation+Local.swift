@@ -6,7 +6,7 @@ extension Operation {
         as token: String, requiring need: Need? = nil,
         _ run: @escaping (AgentView, Authorizer) throws(ConsulError) -> Reply
     ) -> Operation {
-        .local(as: token) { (view) throws(ConsulError) in
+        .local(as: token, isRead: true) { (view) throws(ConsulError) in
             let authorizer = try view.authorizer(with: need)
             return { (view) throws(ConsulError) in (try run(view, authorizer), nil) }
         }
@@ -18,7 +18,7 @@ extension Operation {
         validating validate: @escaping () throws(ConsulError) -> Void = {},
         _ change: @escaping (AgentView, Authorizer) throws(ConsulError) -> Void
     ) -> Operation {
-        .local(as: token) { (view) throws(ConsulError) in
+        .local(as: token, isRead: false) { (view) throws(ConsulError) in
             let authorizer = try view.authorizer(with: need)
             try validate()
             return { (view) throws(ConsulError) in

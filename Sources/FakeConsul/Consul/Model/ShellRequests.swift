@@ -52,6 +52,8 @@ struct ProbeTLS: Hashable, Sendable {
     var serverName = ""
     /// True to present the agent's certificate and trust its CAs (`enable_agent_tls_for_checks`).
     var usesAgentTLS = false
+    /// The only CA certificates to trust, in PEM; empty for the usual ones.
+    var caCertificates = ""
 }
 
 struct HTTPProbeHeader: Hashable, Sendable {

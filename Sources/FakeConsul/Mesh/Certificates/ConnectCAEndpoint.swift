@@ -104,6 +104,10 @@ final class LeafRequest {
     let service: String
     /// The certificate's index must be greater than `minIndex`.
     let options: QueryOptions
+    /// The names for the agent's own certificate; nil for a service's. If set, `service` is the node's name.
+    var agentNames: AlternativeNames?
+    /// Throws if the leader's configuration does not permit the request.
+    var checkServer: ((AgentConfiguration) throws(ConsulError) -> Void)?
     private var isFirst = true
     private var mustRevalidate: Bool
 

@@ -45,6 +45,8 @@ final class LeafCertificates {
     private var lastRefresh: UInt64 = 0
     private var afterRefresh: [KVKey: [() -> Void]] = [:]
     private var isWatchingRoots = false
+    /// The roots at the time of the last request for a certificate.
+    private(set) var roots: [CARoot] = []
 
     init(of agent: Agent, in cluster: Cluster) {
         self.agent = agent
@@ -71,6 +73,11 @@ final class LeafCertificates {
         if entries[key] == nil { makeRoom() }
         entries[key] = entry
         return entry
+    }
+
+    /// Takes over a certificate that was issued earlier.
+    func adopt(_ certificate: IssuedCertificate, for key: KVKey) {
+        entries[key] = Entry(certificate: certificate, fetchedAt: now, askedAt: now)
     }
 
     private func makeRoom() {
@@ -205,18 +212,26 @@ final class LeafCertificates {
 
     /// Creates a key, and has the leader sign a certificate for it.
     private func issue(_ request: LeafRequest, _ roots: TrustedRoots) {
-        let id = SpiffeID.service(request.service, datacenter: request.options.datacenter, host: roots.trustDomain)
+        self.roots = roots.roots
+        var id = SpiffeID.service(request.service, datacenter: request.options.datacenter, host: roots.trustDomain)
+        if request.agentNames != nil {
+            id = .agent(
+                host: id.host, partition: "default", datacenter: request.options.datacenter, agent: request.service)
+        }
+        var names = request.agentNames ?? AlternativeNames()
+        names.uris = [id.uri]
         let curve = Curve.p256
         let key = PrivateKey.ec(
             curve, scalar: curve.group.privateKey(from: cluster.random.leaves.bytes(curve.size + 8)))
         let signed: CertificateRequest
-        do throws(CryptoError) {
-            signed = try CertificateRequest(key: key, names: AlternativeNames(uris: [id.uri]))
-        } catch { return finishRefresh(of: request.key, error: .internal(error.message)) }
+        do throws(CryptoError) { signed = try CertificateRequest(key: key, names: names) } catch {
+            return finishRefresh(of: request.key, error: .internal(error.message))
+        }
         var issued: IssuedCertificate?
         let (datacenter, token) = (request.options.datacenter, request.options.token)
         cluster.write(from: agent, to: datacenter, as: token, "ConnectCA.Sign") { (view) throws(ConsulError) in
-            try view.signLeaf(signed.pem) { issued = $0 }
+            try request.checkServer?(view.agent.configuration)
+            return try view.signLeaf(signed.pem) { issued = $0 }
         } completed: { [unowned self] outcome in
             if case .failure(let error) = outcome { return refused(error, request.key) }
             entries[request.key]?.attempt = (now, nil)

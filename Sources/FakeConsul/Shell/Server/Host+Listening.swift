@@ -140,6 +140,10 @@ extension Host {
             sites[agent, default: AgentSite()].doors.append(
                 AgentDoor(service: service, address: address.at(port: port)))
         }
+        let listeners = ListenerAddresses(
+            http: self.addresses(of: agent), https: secureAddresses(of: agent), dns: dnsAddresses(of: agent))
+        plan.agents[agent].identity.listeners = listeners
+        ownAgent(agent).identity.listeners = listeners
     }
 
     func open(_ door: AgentDoor, _ id: ListenerID) throws(IOError) -> UInt16 {

@@ -7,7 +7,11 @@ extension Host {
     /// Loads the certificates for HTTPS, if the configuration has HTTPS listeners.
     func openTLS(_ configuration: AgentConfiguration) throws(IOError) {
         guard configuration.ports.https >= 0, !configuration.addresses.https.isEmpty else { return }
-        tls = try TLSAcceptor(configuration.tls.https, timeout: configuration.limits.httpsHandshakeTimeout)
+        // Only a client agent with a process of its own can have these settings, because servers reject them.
+        let autoTLS = { [unowned self] in ownAgents.first?.autoTLSCertificate }
+        tls = try TLSAcceptor(
+            configuration.tls.https, timeout: configuration.limits.httpsHandshakeTimeout,
+            autoTLS: configuration.isGivenCertificates ? autoTLS : nil)
     }
 
     /// Reloads an agent that has no configuration files. Only its certificates can have changed.

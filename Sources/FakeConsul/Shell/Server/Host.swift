@@ -285,6 +285,8 @@ extension Host: EventLoop.Core {
             }
         case .relay(let id, let request):
             externalTasks.start(request, as: id) { [unowned self] in report(.relay(id, $0)) }
+        case .fetch(let agent, let request):
+            externalTasks.start(request, for: agent) { [unowned self] in report(.fetched(agent: agent, request, $0)) }
         case .meet(let number, _, let address, let purpose):
             sharing?.meet(address, for: purpose) { [weak self, weak world] reason in
                 // A client that asked in an earlier world has asked again in this one.

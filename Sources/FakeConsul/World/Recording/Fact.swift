@@ -10,6 +10,8 @@ indirect enum Fact {
     case probe(ProbeID, ProbeResult)
     case command(CommandID, CommandNews)
     case relay(RequestID, Response?)
+    /// The shell has fetched a document for an agent, or could not.
+    case fetched(agent: Int, FetchRequest, FetchResult)
     case hangUp(RequestID)
     /// The shell has carried out an effect for which a caller waits, or could not, for this reason.
     case reported(UInt64, String?)
@@ -70,6 +72,7 @@ extension Fact: BinaryCodable {
         case .command(let id, .failed(let reason)): writer.choice(6, id.number, reason)
         case .relay(let id, nil): writer.choice(7, id)
         case .relay(let id, let answer?): writer.choice(8, id, answer.status.code, answer.headers, answer.body)
+        case .fetched(let agent, let request, let result): writer.choice(30, agent, request, result)
         case .hangUp(let id): writer.choice(9, id)
         case .heartbeats(nil): writer.choice(10)
         case .heartbeats(let heartbeats?): writer.choice(11, heartbeats.clients, heartbeats.dead)
@@ -109,6 +112,7 @@ extension Fact: BinaryCodable {
             let id = try reader.value(RequestID.self)
             let status = HTTPStatus(try reader.value())
             self = .relay(id, Response(status: status, headers: try reader.value(), body: try reader.value()))
+        case 30: self = .fetched(agent: try reader.value(), try reader.value(), try reader.value())
         case 9: self = .hangUp(try reader.value())
         case 10: self = .heartbeats(nil)
         case 11: self = .heartbeats(Heartbeats(clients: try reader.value(), dead: try reader.value()))

@@ -3,7 +3,7 @@
 /// The recorded facts of a world.
 package struct Recording {
     /// The first bytes of every recording, with the version of the format.
-    static let mark = Array("fake-consul recording 3\n".utf8)
+    static let mark = Array("fake-consul recording 4\n".utf8)
 
     var origin: WorldOrigin
     /// Each fact with its virtual time and the trace's hash before it.

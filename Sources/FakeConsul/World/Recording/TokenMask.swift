@@ -28,6 +28,7 @@ struct TokenMask {
             .reload(agent: agent, record.map { masked($0) }, files.map { masked($0) })
         case .joined(let process, let agents): .joined(process: process, agents.map { masked($0) })
         case .checkpoint(let saved): .checkpoint(saved.map { masked($0) })
+        case .fetched: fact
         case .dns, .resolverAnswer, .probe, .command, .relay, .hangUp, .reported, .heartbeats, .file, .ended, .hung,
             .leaving, .terminating, .missed, .effects, .end:
             fact

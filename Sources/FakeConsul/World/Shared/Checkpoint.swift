@@ -69,6 +69,7 @@ struct AgentCheckpoint: BinaryRecord {
     var definedServices: Set<String> = [], definedChecks: Set<String> = []
     var checks: [Check] = []
     var reapingAt: Instant?
+    var autoTLS: AutoTLSCertificate?
 
     // Only servers have the rest, and only leaders its last part.
     var leader = ""
@@ -79,6 +80,7 @@ struct AgentCheckpoint: BinaryRecord {
     var leadsSince: Instant?
     var sessionEnds: [String: Instant] = [:]
     var tombstoneEnds: [Instant: LogIndex] = [:]
+    var remoteKeys = RemoteKeyCache()
 
     mutating func fields(_ io: inout some BinaryFields) {
         io(&record, &startedAt, &tokens)
@@ -89,6 +91,7 @@ struct AgentCheckpoint: BinaryRecord {
         io(&leader, &autopilotStart, &stableSince)
         io(&lockDelays, &leadsSince)
         io(&sessionEnds, &tombstoneEnds)
+        io(&autoTLS, &remoteKeys)
     }
 }
 

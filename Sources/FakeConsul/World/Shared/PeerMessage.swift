@@ -138,11 +138,12 @@ struct AgentRecord: BinaryRecord {
     var configuration = ConfigurationRecord()
     private(set) var nodeID = ""
     private var httpAddress = ""
+    private var listeners = ListenerAddresses()
     var data = AgentData()
 
     mutating func fields(_ io: inout some BinaryFields) {
         io(&configuration, &nodeID, &httpAddress)
-        io(&data)
+        io(&listeners, &data)
     }
 
     /// The agent's plan, as on the first start of its process.
@@ -151,6 +152,7 @@ struct AgentRecord: BinaryRecord {
         var plan = AgentPlan(configuration, drawnNodeID: nodeID)
         plan.name = plan.identity.nodeName
         plan.identity.httpAddress = httpAddress
+        plan.identity.listeners = listeners
         plan.registrations = data.files
         if plan.identity.isServer { plan.durable = try data.durable() }
         return plan
@@ -162,6 +164,7 @@ extension AgentRecord {
         configuration = ConfigurationRecord(agent.configuration)
         nodeID = agent.identity.nodeID
         httpAddress = agent.identity.httpAddress
+        listeners = agent.identity.listeners
     }
 
     /// The agent as a new process of it would find it.

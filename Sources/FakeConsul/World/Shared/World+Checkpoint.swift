@@ -122,6 +122,7 @@ extension Cluster {
                     criticalSince: entry.criticalSince, due: next, successes: runner?.threshold.successes ?? 0,
                     failures: runner?.threshold.failures ?? 0))
         }
+        saved.autoTLS = agent.autoTLSCertificate
         guard let server = agent.server else { return saved }
         (saved.leader, saved.lockDelays) = (server.raft.leader?.name ?? "", server.store.kv.lockDelays.ends)
         saved.autopilotStart = server.autopilot.startedAt
@@ -131,6 +132,7 @@ extension Cluster {
         saved.leadsSince = server.leadership?.since
         saved.sessionEnds = server.leadership?.sessions?.timers.compactMapValues { deadlines[$0] } ?? [:]
         saved.tombstoneEnds = server.leadership?.tombstones?.expiring ?? [:]
+        saved.remoteKeys = server.leadership?.remoteKeys ?? RemoteKeyCache()
         return saved
     }
 
@@ -169,6 +171,7 @@ extension Cluster {
     private func resume(_ agent: Agent, since start: Instant, _ saved: AgentCheckpoint) {
         (agent.startedAt, agent.servers, agent.remoteServers) = (start, saved.servers, saved.remoteServers)
         agent.tokens.load(saved.tokens)
+        agent.autoTLSCertificate = saved.autoTLS
         agent.keyrings = saved.keyrings.compactMapValues { Keyring(file: $0) }
         for event in saved.events { agent.events.append(event) }
         withLocal(of: agent) { local in
@@ -199,6 +202,7 @@ extension Cluster {
         server.leadership?.begin()
         server.leadership?.sessions?.resume(saved.sessionEnds)
         server.leadership?.tombstones?.resume(saved.tombstoneEnds)
+        server.leadership?.remoteKeys = saved.remoteKeys
     }
 }
 

@@ -26,6 +26,9 @@ final class Rerun {
     private var refusedWrites: [OpenRequest] = []
     private var ids = IssuedIDs()
     private var probes = RecordedProbes()
+    /// The results of the recorded run's fetches, in order. Another run may have another leader, and fetch more often.
+    private var fetchResults: [FetchRequest: [FetchResult]] = [:]
+    private var fetchCounts: [FetchRequest: Int] = [:]
 
     /// The time that clients wait for an answer that they had at this point of the recording.
     private static let patience = Duration.seconds(1)
@@ -78,6 +81,9 @@ final class Rerun {
         case .probe(let id, let result):
             if model != nil { return probes.report(id, result, recorded.probes) }
             probes.cancel(id)
+        case .fetched(_, let request, let result):
+            if model != nil { return .effects }
+            fetchResults[request, default: []].append(result)
         case .reload(let agent, var record?, let files):
             record.release = release
             return .reload(agent: agent, record, files)
@@ -133,6 +139,11 @@ final class Rerun {
         case .probe(let id, let request):
             if let result = probes.begin(id, request) { replay.world.report(.probe(id, result)) }
         case .cancelProbe(let id): probes.cancel(id)
+        case .fetch(let agent, let request) where model != nil:
+            let results = recorded.fetchResults[request] ?? []
+            let result = results.dropFirst(fetchCounts[request] ?? 0).first ?? results.last ?? .refused(request)
+            fetchCounts[request, default: 0] += 1
+            replay.world.report(.fetched(agent: agent, request, result))
         default: break
         }
     }

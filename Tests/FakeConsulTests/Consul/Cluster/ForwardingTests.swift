@@ -73,6 +73,21 @@ struct ForwardingTests {
         expect(read.status == 200 && read.after > .seconds(7))
     }
 
+    /// A real agent responded 17 to 20 seconds after the registration began.
+    @Test(arguments: ["/v1/agent/checks", "/v1/agent/services", "/v1/agent/self"])
+    func readOfLocalState_isServedBetweenTwoSyncs(target: String) throws {
+        let harness = try started()
+        for agent in harness.cluster.serverAgents.prefix(2) { harness.cluster.crash(agent) }
+        harness.advance(by: .seconds(15))
+        let start = harness.now
+        _ = harness.submit("PUT", "/v1/agent/service/register", #"{"Name":"w","Check":{"TTL":"10m"}}"#, at: "c1")
+        harness.advance(by: .seconds(1))
+        let change = harness.submit("PUT", "/v1/agent/check/pass/service:w", at: "c1")
+        expectEqual(harness.send("GET", target, at: "c1")?.status, 200)
+        expect((Duration.seconds(14)...Duration.seconds(28)).contains(harness.now - start), "\(harness.now - start)")
+        expect(harness["c1"].local.isHeld && harness.isWaiting(change))
+    }
+
     @Test func frozenLeader_endsItsCallsByKeepAlive_andNewCallsSucceed() throws {
         let harness = try started()
         let leader = try require(harness.leader)

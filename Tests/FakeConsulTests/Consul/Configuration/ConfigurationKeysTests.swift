@@ -78,7 +78,7 @@ struct ConfigurationKeysTests {
     /// The code that can read settings: all but their declarations, and the page that shows them to clients.
     private static func readers() -> String {
         let others = [
-            "/Configuration/Stanzas/", "/Configuration/Reading/", "/DebugConfiguration.swift", "/ClusterPlan.swift",
+            "/Configuration/Stanzas/", "/Configuration/Reading/", "/DebugConfiguration", "/ClusterPlan.swift",
         ]
         return SourceFile.all(under: "Sources").filter { file in !others.contains { file.path.contains($0) } }.map(
             \.code

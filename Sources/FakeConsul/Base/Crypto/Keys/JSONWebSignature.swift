@@ -4,6 +4,8 @@
 struct JSONWebSignature: Sendable {
     let payload: [UInt8]
     let algorithmName: String
+    /// The ID of the signing key (`kid`); empty if the header has none.
+    let keyID: String
     private let input, signature: [UInt8]
     /// True if the header's `crit` lists an unknown extension. Then no key verifies the token (RFC 7515, 4.1.11).
     private let hasUnknownExtension: Bool
@@ -18,6 +20,7 @@ struct JSONWebSignature: Sendable {
         input = Array(parts[0]) + [UInt8(ascii: ".")] + Array(parts[1])
         let fields = try Self.fields(header)
         algorithmName = try Self.text(fields["alg"]) ?? ""
+        keyID = try Self.text(fields["kid"]) ?? ""
         hasUnknownExtension = fields["crit"].map(Self.listsUnknownExtension) ?? false
     }
 

@@ -131,6 +131,8 @@ struct RaftReactions {
 struct ServiceMesh {
     /// The duties of a new leader: those that begin before it brings the members into the catalog, and the others.
     let duties: (Leadership) -> (first: [any LeaderDuty], last: [any LeaderDuty])
+    /// Starts the mesh's background work in a new process of an agent.
+    let startAgent: (Agent, Cluster) -> Void
     /// The leaf certificates that an agent holds or has asked for.
     let leaves: (Agent) -> [LeafStatus]
     /// The peerings with the state of their streams. Only a leader knows them.

@@ -50,6 +50,8 @@ indirect enum Effect {
     case meet(UInt64, agent: Int, address: String, MeetingPurpose)
     /// Pass this request on to a server outside the simulation. The answer goes to `Cluster.relayed`.
     case relay(RequestID, RelayRequest)
+    /// Fetch a document for this agent. The result goes to `Cluster.fetched`.
+    case fetch(agent: Int, FetchRequest)
 }
 
 /// Why an agent wants to meet one of another process.

@@ -8,6 +8,7 @@ final class Leadership {
     /// True once all entries of earlier terms are applied. Consistent reads must wait for this.
     private(set) var isEstablished = false
     private(set) var isOver = false
+    var remoteKeys = RemoteKeyCache()
     private var duties: [any LeaderDuty] = []
 
     init(

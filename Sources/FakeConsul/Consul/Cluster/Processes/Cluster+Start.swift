@@ -29,6 +29,7 @@ extension Cluster {
             log(.info, AgentLog.Line("agent", "Consul agent running!"), of: agent)
             loadKeyrings(of: agent, plan.registrations[.serf])
             agent.coordinates?.sendLater()
+            mesh.startAgent(agent, self)
         }
         agent.metrics.joined("lan", at: now)
         guard let server = agent.server else { return }

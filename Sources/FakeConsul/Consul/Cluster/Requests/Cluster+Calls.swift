@@ -11,7 +11,8 @@ extension Cluster {
             case .write(let write):
                 dispatch(operation, at: caller.agent, for: ReplyTarget(caller: caller, rewords: write.rewords))
             case .agent(let token, let maxWait, let run): try read(as: token, maxWait, from: caller, run)
-            case .local(let token, let check): try start(check(view(of: caller, as: token)), as: token, from: caller)
+            case .local(let token, let isRead, let check):
+                try start(check(view(of: caller, as: token)), isRead: isRead, as: token, from: caller)
             case .work(let token, let run):
                 let replyTarget = awaited(ReplyTarget(caller: caller))
                 do {
@@ -279,19 +280,19 @@ extension Cluster {
     // Work on agents' services and checks. Consul locks these while it writes them to the catalog, so all requests for
     // them wait then. In an outage, that takes seconds.
 
-    func start(_ work: @escaping LocalWork, as token: String, from caller: Caller) throws(ConsulError) {
-        try wait(caller, for: nil) { [unowned self] () throws(ConsulError) in
+    func start(_ work: @escaping LocalWork, isRead: Bool, as token: String, from caller: Caller) throws(ConsulError) {
+        try wait(caller, for: isRead ? .readLock(endedSyncs: caller.agent.local.syncs.endedCount) : .writeLock) {
+            [unowned self] () throws(ConsulError) in
             let (reply, sync) = try work(view(of: caller, as: token))
             guard let sync else { return respond(with: reply, to: caller) }
-            try wait(caller, for: sync) { [unowned self] in respond(with: reply, to: caller) }
+            try wait(caller, for: .sync(ticket: sync)) { [unowned self] in respond(with: reply, to: caller) }
         }
     }
 
-    /// - Parameter sync: the sync to wait for; nil for the agent's lock.
-    private func wait(_ caller: Caller, for sync: UInt64?, then proceed: @escaping () throws(ConsulError) -> Void)
-        throws(ConsulError)
-    {
-        let wait = LocalWaits.Wait(caller, for: sync, then: proceed)
+    private func wait(
+        _ caller: Caller, for condition: LocalWaits.Condition, then proceed: @escaping () throws(ConsulError) -> Void
+    ) throws(ConsulError) {
+        let wait = LocalWaits.Wait(caller, for: condition, then: proceed)
         if wait.isOver { return try proceed() }
         requests.await(caller.id, at: caller.agent.number)
         requests.localWaits.add(wait)

@@ -163,6 +163,7 @@ extension Cluster {
         var view = LeaderView(
             cluster: self, agent: leader, token: write.token, store: server.store, now: clock(of: leader),
             random: server.random)
+        view.fetched = write.fetched
         let prepared: Prepared
         do { prepared = try write.prepare(&view) } catch {
             finished()
@@ -177,6 +178,7 @@ extension Cluster {
         case .reply(let reply):
             finished()
             finish(reply, for: replyTarget)
+        case .fetch(let request): fetch(request, for: write, on: leader, server, replyTarget)
         case .perform(let work):
             work(self, leader) { [unowned self] in
                 finished()

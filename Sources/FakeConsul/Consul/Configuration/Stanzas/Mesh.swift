@@ -94,20 +94,22 @@ extension AgentConfiguration {
         .duration("primary_gateways_interval", \.server.primaryGatewaysInterval, .noGateways),
     ]
 
-    /// `auto_config`: validated, but not needed by a simulated agent.
+    /// `auto_config`: a client agent gets a certificate from the servers, but no settings.
     struct AutoConfig: Sendable, Equatable, ConfigurationPart {
         var isEnabled = false
         var introToken = ""
         var introTokenFile = ""
         var serverAddresses: [String] = []
         var authorizerEnabled = false
+        var dnsSANs: [String] = []
+        var ipSANs: [IPAddress] = []
 
         static let keys: [ConfigurationKey<Self>] = [
-            .bool("enabled", \.isEnabled, .noCertificates), .string("intro_token", \.introToken, .noCertificates),
-            .string("intro_token_file", \.introTokenFile, .noCertificates),
-            .strings("server_addresses", \.serverAddresses, .noCertificates),
-            .unread("dns_sans", .strings, .noCertificates), .unread("ip_sans", .strings, .noCertificates),
-            .custom("authorization", .table(.authorization), \.authorizerEnabled, .noCertificates) {
+            .bool("enabled", \.isEnabled), .string("intro_token", \.introToken, .onlyCertificates),
+            .string("intro_token_file", \.introTokenFile, .onlyCertificates),
+            .strings("server_addresses", \.serverAddresses, .onlyCertificates), .strings("dns_sans", \.dnsSANs),
+            .custom("ip_sans", .strings, \.ipSANs),
+            .custom("authorization", .table(.authorization), \.authorizerEnabled, .onlyCertificates) {
                 $0.stanza("authorization").read("enabled", into: &$1.authorizerEnabled)
             },
         ]
@@ -122,11 +124,11 @@ extension AgentConfiguration {
                 }
                 introToken = environmentToken
             }
-            _ = parseAddresses(stanza, "ip_sans", named: "auto_config.ip_sans")
+            ipSANs = parseAddresses(stanza, "ip_sans", named: "auto_config.ip_sans")
         }
     }
 
-    /// `auto_encrypt`: validated, but without effect, because simulated agents talk to each other without TLS.
+    /// `auto_encrypt`: a client agent gets a certificate from the servers, and presents it on its HTTPS port.
     struct AutoEncrypt: Sendable, Equatable, ConfigurationPart {
         var tls = false
         var allowTLS = false
@@ -134,9 +136,8 @@ extension AgentConfiguration {
         var ipSAN: [IPAddress] = []
 
         static let keys: [ConfigurationKey<Self>] = [
-            .bool("tls", \.tls, .noCertificates), .bool("allow_tls", \.allowTLS, .noCertificates),
-            .strings("dns_san", \.dnsSAN, .noCertificates),
-            .custom("ip_san", .strings, \.ipSAN, .noCertificates) {
+            .bool("tls", \.tls), .bool("allow_tls", \.allowTLS), .strings("dns_san", \.dnsSAN),
+            .custom("ip_san", .strings, \.ipSAN) {
                 $1.ipSAN = parseAddresses($0, "ip_san", named: "AutoEncrypt.IPSAN")
             },
         ]
@@ -146,8 +147,8 @@ extension AgentConfiguration {
 extension Unread { fileprivate static let noGateways = missing("There are no mesh gateways") }
 
 extension Unread {
-    fileprivate static let noCertificates = missing(
-        "Agents need no certificates from the servers, because they talk to each other without TLS")
+    fileprivate static let onlyCertificates = missing(
+        "`auto_config` only provides a certificate. Servers neither check the intro token nor send settings")
 }
 
 extension Stanza {

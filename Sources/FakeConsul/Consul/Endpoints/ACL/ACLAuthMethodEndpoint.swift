@@ -36,6 +36,11 @@ enum ACLAuthMethodEndpoint: Endpoint {
         let method = asked
         return call.aclWrite("authmethod", in: call.datacenter) { (view) throws(ConsulError) in
             let method = try checked(method, view)
+            let invalid = { ConsulError.internal("Invalid Auth Method: " + $0) }
+            if let source = try attempt(AuthMethodKind(method, view.agent.identity.release), invalid).remoteSource {
+                guard let response = view.fetched[source.request] else { return .fetch(source.request) }
+                _ = try attempt(JWTAuthMethod.check(source, response: response), invalid)
+            }
             let (key, store) = (method.key, view.store)
             return .change(ACLCommand(kind: .authMethod, authMethods: [method])) {
                 .json(store.acl.authMethods[key] ?? ACLAuthMethod())
@@ -43,7 +48,7 @@ enum ACLAuthMethodEndpoint: Endpoint {
         }
     }
 
-    /// Returns the method if it passes Consul's checks (`AuthMethodSet`).
+    /// Returns the method if it passes Consul's checks (`AuthMethodSet`), apart from those of its `Config`.
     private static func checked(_ method: ACLAuthMethod, _ view: LeaderView) throws(ConsulError) -> ACLAuthMethod {
         guard !method.name.isEmpty else { throw .internal("Invalid Auth Method: no Name is set") }
         guard ACLNames.isAuthMethod(method.name) else {
@@ -62,7 +67,6 @@ enum ACLAuthMethodEndpoint: Endpoint {
         let release = view.agent.identity.release
         if release.has(.tokenNames) { try completeNameFormat(of: &method, release) }
         try validate(locality: method.tokenLocality, isPrimary: view.agent.requests.acl.isPrimary)
-        _ = try attempt(AuthMethodKind(method, release)) { .internal("Invalid Auth Method: " + $0) }
         return method
     }
 
@@ -141,7 +145,14 @@ enum ACLBindingRuleEndpoint: Endpoint {
             if rule.id.isEmpty {
                 rule.id = view.newID { $0.acl.bindingRules[.uuid($1)] != nil || ACLUUID.isReserved($1) }
             }
-            try validate(rule, in: view.store.acl, view.agent.identity.release)
+            let release = view.agent.identity.release
+            if let method = view.store.acl.authMethod(named: rule.authMethod),
+                let source = try AuthMethodKind.loaded(method, release).remoteSource,
+                try view.remoteKeys(of: method, source) == nil
+            {
+                return .fetch(source.request)
+            }
+            try validate(rule, in: view.store.acl, release)
             let (key, store) = (rule.key, view.store)
             return .change(ACLCommand(kind: .bindingRule, bindingRules: [rule])) {
                 .json(store.acl.bindingRules[key] ?? ACLBindingRule())

@@ -24,9 +24,10 @@ enum ACLLoginEndpoint: Endpoint {
                 throw ConsulError(.forbidden, "ACL not found: auth method \(name) not found")
             }
             let agent = view.agent.identity
-            let kind = try AuthMethodKind.loaded(method, agent.release)
-            let identity = try attempt(kind.identity(of: asked.bearerToken, at: view.now)) {
-                .internal(agent.release.has(.joseErrors) ? $0.replacing("square/go-jose", with: "go-jose/go-jose") : $0)
+            let identity: VerifiedIdentity
+            switch try view.identity(of: asked.bearerToken, by: method) {
+            case .done(let verified): identity = verified
+            case .needs(let request): return .fetch(request)
             }
             let binder = ACLBinder(acl: view.store.acl, datacenter: agent.datacenter, release: agent.release)
             var token = try binder.token(for: identity, by: method)
@@ -192,8 +193,6 @@ extension ACLBindingRule.BindType {
 
 extension AuthMethodKind {
     static func loaded(_ method: ACLAuthMethod, _ release: ConsulRelease) throws(ConsulError) -> AuthMethodKind {
-        try attempt(AuthMethodKind(method, release)) {
-            .internal("auth method validator for \(GoQuote.quote(method.name)) could not be initialized: \($0)")
-        }
+        try attempt(AuthMethodKind(method, release)) { .uninitialized(method, $0) }
     }
 }

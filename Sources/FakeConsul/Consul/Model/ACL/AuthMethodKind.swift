@@ -22,6 +22,12 @@ enum AuthMethodKind: Sendable {
         }
     }
 
+    /// The source of the method's keys; nil if it fetches none.
+    var remoteSource: JWTAuthMethod.RemoteSource? {
+        guard case .jwt(let method) = self else { return nil }
+        return method.remoteSource
+    }
+
     /// An identity with all the fields that this method provides, each of them empty.
     var blankIdentity: VerifiedIdentity {
         switch self {

@@ -8,14 +8,24 @@ struct JWTAuthMethod: Sendable {
     var claimMappings = StringMap()
     var listClaimMappings = StringMap()
     var keys: [PublicKey] = []
+    /// The source of the keys if they are not in the configuration.
+    var remoteSource: RemoteSource?
+    /// `JWTSupportedAlgs`. Consul only applies it with OIDC discovery.
+    var supportedAlgorithms: [String] = []
     /// The leeways for a missing `exp` claim, for a missing `nbf` claim and for clock differences, in nanoseconds. Zero
     /// means Consul's default, a negative value none.
     var expirationLeeway: Int64 = 0
     var notBeforeLeeway: Int64 = 0
     var clockSkewLeeway: Int64 = 0
 
+    struct RemoteSource: Sendable {
+        /// The request for the key set, or for the discovery document.
+        let request: FetchRequest
+        /// The `OIDCDiscoveryURL`; nil for a `JWKSURL`.
+        let issuer: String?
+    }
+
     private struct Settings {
-        var algorithms: [String] = []
         var discoveryURL = "", discoveryCACert = ""
         var jwksURL = "", jwksCACert = ""
         var publicKeys: [String] = []
@@ -24,7 +34,7 @@ struct JWTAuthMethod: Sendable {
     init(_ config: JSONValue, _ release: ConsulRelease) throws(FormatError) {
         var settings = Settings()
         try LooseObjectReader.readMethod(config, release) { object in
-            settings.algorithms = object.strings("JWTSupportedAlgs") ?? []
+            supportedAlgorithms = object.strings("JWTSupportedAlgs") ?? []
             boundAudiences = object.strings("BoundAudiences") ?? []
             claimMappings = StringMap(object.stringMap("ClaimMappings") ?? [:])
             listClaimMappings = StringMap(object.stringMap("ListClaimMappings") ?? [:])
@@ -38,35 +48,48 @@ struct JWTAuthMethod: Sendable {
             notBeforeLeeway = Int64(object.int("NotBeforeLeeway", type: "time.Duration"))
             clockSkewLeeway = Int64(object.int("ClockSkewLeeway", type: "time.Duration"))
         }
-        try Self.validate(settings)
+        remoteSource = try Self.remoteSource(settings)
         keys = try Self.keys(settings.publicKeys)
-        for algorithm in settings.algorithms where !Self.algorithms.contains(algorithm) {
+        for algorithm in supportedAlgorithms where !Self.algorithms.contains(algorithm) {
             throw FormatError("Invalid supported algorithm: \(algorithm)")
         }
         try Self.validate(claimMappings, "ClaimMappings")
         try Self.validate(listClaimMappings, "ListClaimMappings")
     }
 
-    private static let algorithms = ["RS", "ES", "PS"].flatMap { kind in ["256", "384", "512"].map { kind + $0 } }
+    static let algorithms = ["RS", "ES", "PS"].flatMap { kind in ["256", "384", "512"].map { kind + $0 } }
 
-    /// Validates the sources of keys. Remote sources always fail, because the simulation has no network access.
-    private static func validate(_ settings: Settings) throws(FormatError) {
+    /// Validates the sources of keys. Returns nil if the keys are in the configuration.
+    private static func remoteSource(_ settings: Settings) throws(FormatError) -> RemoteSource? {
         let sources = [!settings.discoveryURL.isEmpty, !settings.publicKeys.isEmpty, !settings.jwksURL.isEmpty]
         guard sources.count(where: { $0 }) == 1 else {
             throw FormatError(
                 "exactly one of 'JWTValidationPubKeys', 'JWKSURL', or 'OIDCDiscoveryURL' must be set for type \"jwt\"")
         }
-        if !settings.jwksURL.isEmpty {
-            let refusal = ClientURL.refusedConnection(to: settings.jwksURL)
-            throw FormatError("error checking JWKSURL: fetching keys oidc: get keys failed \(refusal)")
+        if settings.jwksURL.isEmpty && !settings.jwksCACert.isEmpty {
+            throw FormatError("'JWKSCACert' should not be set unless 'JWKSURL' is set")
         }
-        if !settings.jwksCACert.isEmpty { throw FormatError("'JWKSCACert' should not be set unless 'JWKSURL' is set") }
-        if !settings.discoveryURL.isEmpty {
-            let url = settings.discoveryURL + "/.well-known/openid-configuration"
-            throw FormatError("error checking OIDCDiscoveryURL: \(ClientURL.refusedConnection(to: url))")
-        }
-        if !settings.discoveryCACert.isEmpty {
+        try validate(caCertificates: settings.jwksCACert, "JWKSCACert")
+        if settings.discoveryURL.isEmpty && !settings.discoveryCACert.isEmpty {
             throw FormatError("'OIDCDiscoveryCACert' should not be set unless 'OIDCDiscoveryURL' is set")
+        }
+        try validate(caCertificates: settings.discoveryCACert, "OIDCDiscoveryCACert")
+        if !settings.jwksURL.isEmpty {
+            let request = FetchRequest(url: settings.jwksURL, caCertificates: settings.jwksCACert)
+            return RemoteSource(request: request, issuer: nil)
+        }
+        let issuer = settings.discoveryURL
+        if issuer.isEmpty { return nil }
+        let url = (issuer.hasSuffix("/") ? issuer : issuer + "/") + ".well-known/openid-configuration"
+        return RemoteSource(request: FetchRequest(url: url, caCertificates: settings.discoveryCACert), issuer: issuer)
+    }
+
+    private static func validate(caCertificates pem: String, _ field: String) throws(FormatError) {
+        let hasCertificate = PEMBlock.blocks(in: pem).contains { block in
+            block.type == "CERTIFICATE" && (try? Certificate(der: block.bytes)) != nil
+        }
+        if !pem.isEmpty && !hasCertificate {
+            throw FormatError("error checking \(field): could not parse CA PEM value successfully")
         }
     }
 
@@ -110,6 +133,11 @@ struct JWTAuthMethod: Sendable {
             let claims = try? JSONParser.parse(signed.payload, .whole), let registered = RegisteredClaims(claims)
         else { throw FormatError("no known key successfully validated the token signature") }
         try validate(registered, at: now)
+        return try identity(from: claims)
+    }
+
+    /// Returns the identity with the mapped claims of a verified token.
+    func identity(from claims: JSONValue) throws(FormatError) -> VerifiedIdentity {
         let extracted = try extract(from: claims)
         var identity = blankIdentity
         for (name, value) in extracted.values.pairs { identity.variables["value." + name] = value }
@@ -160,7 +188,7 @@ struct JWTAuthMethod: Sendable {
         }
     }
 
-    private func validate(audience: [String]) throws(FormatError) {
+    func validate(audience: [String]) throws(FormatError) {
         if boundAudiences.isEmpty {
             guard audience.isEmpty else { throw FormatError("audience claim found in JWT but no audiences are bound") }
         } else if !boundAudiences.contains(where: { audience.contains($0) }) {

@@ -18,6 +18,7 @@ final class ExternalTasks {
     enum ID: Hashable {
         case probe(ProbeID)
         case relay(RequestID)
+        case fetch(agent: Int, FetchRequest)
         case query(UInt64)
         case command(CommandID)
     }
@@ -81,6 +82,13 @@ final class ExternalTasks {
     func start(_ request: RelayRequest, as id: RequestID, _ tell: @escaping (Response?) -> Void) {
         start(.relay(id), timeout: .seconds(60), { RelayRun(request, $0) }, tell)
     }
+
+    /// Fetches a document for an agent. Consul has no time limit for the response. Ours is longer than the minute for
+    /// which a client agent waits for its server.
+    func start(
+        _ request: FetchRequest, for agent: Int, timeout: Duration = .seconds(90),
+        _ tell: @escaping (FetchResult) -> Void
+    ) { start(.fetch(agent: agent, request), timeout: timeout, { FetchRun(request, $0) }, tell) }
 
     /// Asks a DNS resolver. The answer is nil if there is none.
     func start(_ call: ResolverCall, _ tell: @escaping ([UInt8]?) -> Void) {

@@ -15,19 +15,24 @@ final class ProbeTLSContexts {
 
     /// Creates the session for a new connection to a host. The settings may have another name for it.
     func session(_ settings: ProbeTLS, to host: String, protocols: [String]) throws(IOError) -> TLSSession {
-        var kind = settings
-        kind.serverName = ""
-        let agent = settings.usesAgentTLS ? agentSettings() : nil
-        let context =
-            if let context = known[kind] { context } else {
-                try TLSContext.client(agent, verifies: !settings.skipsVerification)
-            }
-        known[kind] = context
+        let context = try context(for: settings)
         let name = settings.serverName.isEmpty ? host : settings.serverName
         guard let session = TLSSession.connecting(context, to: name, protocols: protocols) else {
             throw IOError("tls: out of memory")
         }
         return session
+    }
+
+    private func context(for settings: ProbeTLS) throws(IOError) -> TLSContext {
+        // Clients choose these certificates, so a cache of them would have no limit.
+        if !settings.caCertificates.isEmpty { return try .client(trusting: settings.caCertificates) }
+        var kind = settings
+        kind.serverName = ""
+        if let context = known[kind] { return context }
+        let agent = settings.usesAgentTLS ? agentSettings() : nil
+        let context = try TLSContext.client(agent, verifies: !settings.skipsVerification)
+        known[kind] = context
+        return context
     }
 }
 

@@ -9,8 +9,9 @@ final class TLSContext {
     private(set) var verifies = false
 
     /// Creates a context for accepted connections. With `verify_incoming`, clients must present a certificate.
-    static func server(_ settings: AgentConfiguration.TLS.Listener) throws(IOError) -> TLSContext {
-        let material = try TLSMaterial(settings)
+    static func server(_ settings: AgentConfiguration.TLS.Listener, _ material: TLSMaterial) throws(IOError)
+        -> TLSContext
+    {
         let context = try TLSContext(isServer: true, settings, material, needsPeer: settings.verifyIncoming)
         context.library.setProtocolChoice(context.handle, chooseHTTP1, nil)
         return context
@@ -32,6 +33,15 @@ final class TLSContext {
             context.library.clearErrors()
         }
         context.verifies = verifies
+        return context
+    }
+
+    /// Creates a context for outgoing connections that trusts only the CA certificates in a PEM text.
+    static func client(trusting pem: String) throws(IOError) -> TLSContext {
+        var material = TLSMaterial()
+        material.authorities = TLSMaterial.certificates(in: pem)
+        let context = try TLSContext(isServer: false, AgentConfiguration.TLS.Listener(), material)
+        context.verifies = true
         return context
     }
 
@@ -180,17 +190,52 @@ final class TLSAcceptor {
     /// The time limit from a client's connection to its first request (`limits.https_handshake_timeout`).
     let timeout: Duration
     private var context: TLSContext
+    private var settings: AgentConfiguration.TLS.Listener
+    /// The content of the configured files.
+    private var files: TLSMaterial
+    /// Returns the certificate that the agent has from its servers. Nil without `auto_encrypt` and `auto_config`.
+    private let autoTLS: (() -> AutoTLSCertificate?)?
+    /// The certificate from the servers that `context` has.
+    private var issued: AutoTLSCertificate?
 
-    init(_ settings: AgentConfiguration.TLS.Listener, timeout: Duration) throws(IOError) {
+    init(_ settings: AgentConfiguration.TLS.Listener, timeout: Duration, autoTLS: (() -> AutoTLSCertificate?)? = nil)
+        throws(IOError)
+    {
         self.timeout = timeout
-        context = try .server(settings)
+        self.settings = settings
+        self.autoTLS = autoTLS
+        files = try Self.readFiles(settings, needsCertificate: autoTLS == nil)
+        context = try .server(settings, files)
     }
 
     /// Applies new settings and reads the files again. If they are invalid, the old ones stay in use.
-    func reload(_ settings: AgentConfiguration.TLS.Listener) throws(IOError) { context = try .server(settings) }
+    func reload(_ settings: AgentConfiguration.TLS.Listener) throws(IOError) {
+        let files = try Self.readFiles(settings, needsCertificate: autoTLS == nil)
+        context = try .server(settings, files)
+        self.settings = settings
+        self.files = files
+        issued = nil
+    }
+
+    private static func readFiles(_ settings: AgentConfiguration.TLS.Listener, needsCertificate: Bool) throws(IOError)
+        -> TLSMaterial
+    {
+        var settings = settings
+        if !needsCertificate { settings.verifyIncoming = false }
+        return try TLSMaterial(settings)
+    }
 
     /// Returns nil if there is no memory for another connection.
-    func accept() -> TLSSession? { .accepting(context) }
+    func accept() -> TLSSession? {
+        let current = autoTLS?()
+        if current != issued {
+            issued = current
+            var material = files
+            if let current { material.add(current) }
+            context = (try? .server(settings, material)) ?? context
+        }
+        return .accepting(context)
+    }
 
     /// Returns Go's plain-text answer to a client that speaks HTTP to an HTTPS listener, or nil if the first bytes are
     /// not HTTP.

@@ -35,6 +35,19 @@ struct TLSMaterial: Sendable {
         }
     }
 
+    /// Adds what an agent has from its servers. A configured certificate takes precedence.
+    mutating func add(_ issued: AutoTLSCertificate) {
+        authorities += Self.certificates(in: issued.roots)
+        guard chain.isEmpty else { return }
+        chain = Self.certificates(in: issued.chain)
+        key = PEMBlock.first(in: issued.key)?.bytes ?? []
+    }
+
+    /// Returns the certificates of a PEM text, in DER.
+    static func certificates(in pem: String) -> [[UInt8]] {
+        PEMBlock.blocks(in: pem).filter { $0.type == "CERTIFICATE" }.map(\.bytes)
+    }
+
     /// Reads the files that Consul's own commands got for their requests. The messages are those of its API package.
     init(ofClient settings: AgentConfiguration.TLS.Listener) throws(IOError) {
         if !settings.certFile.isEmpty { try readPair(settings.certFile, settings.keyFile) }
@@ -158,7 +171,7 @@ struct TLSMaterial: Sendable {
 
     /// Returns false if the text has no certificate.
     private mutating func add(authoritiesIn text: String) -> Bool {
-        let found = PEMBlock.blocks(in: text).filter { $0.type == "CERTIFICATE" }.map(\.bytes)
+        let found = Self.certificates(in: text)
         authorities += found
         return !found.isEmpty
     }

@@ -148,6 +148,7 @@ extension Host {
     func takeUpWork(_ probes: [ProbeID: Effect]) {
         acceptAllConnections()
         for (id, effect) in probes where world.cluster.probes.agent(of: id) != nil { carryOut(effect) }
+        for fetch in world.cluster.requests.fetches.all { carryOut(.fetch(agent: fetch.agent, fetch.request)) }
         storeData()
     }
 
@@ -226,6 +227,7 @@ extension Host {
         case .wipe(let agent): return own(agent).map { .wipe(agent: $0) }
         case .stop(let agent, let status): return own(agent).map { .stop(agent: $0, status: status) }
         case .probe(let id, _): return world.cluster.probes.agent(of: id).flatMap(own) == nil ? nil : effect
+        case .fetch(let agent, _): return own(agent) == nil ? nil : effect
         case .command(let id, .run): return world.cluster.agent(of: id).flatMap(own) == nil ? nil : effect
         case .meet(_, let agent, _, _):
             if own(agent) != nil { return effect }

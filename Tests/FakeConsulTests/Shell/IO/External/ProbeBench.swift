@@ -55,6 +55,18 @@ final class ProbeBench: HTTPService {
         return answer
     }
 
+    /// Fetches a document from the service.
+    func fetch(_ request: FetchRequest, timeout: Duration = .seconds(20)) -> FetchResult {
+        var fetched = FetchResult()
+        tasks.start(request, for: 0, timeout: timeout) { [loop] result in
+            fetched = result
+            loop.stop()
+        }
+        loop.run()
+        server?.closeAll()
+        return fetched
+    }
+
     func http(_ path: String, _ change: (inout HTTPProbe) -> Void = { _ in }) -> ProbeRequest {
         var probe = HTTPProbe(url: "http://127.0.0.1:\(port)\(path)")
         change(&probe)
@@ -66,7 +78,7 @@ final class ProbeBench: HTTPService {
     func bodyLimit(for head: RequestHead, at listener: ListenerID) -> Int { 1 << 20 }
 
     /// `/status/CODE`, `/gzip/MISSING-BYTES`, `/to/PATH` (redirects there), `/loop`, `/large`, `/silent`, `/empty`,
-    /// `/stream`.
+    /// `/stream`, `/huge`.
     func received(_ request: Request, id: RequestID, at listener: ListenerID) {
         asked.append(request)
         let words = request.rawPath.split(separator: "/").map(String.init)
@@ -82,6 +94,7 @@ final class ProbeBench: HTTPService {
         case "to": redirect(id, to: "/" + words.dropFirst().joined(separator: "/"))
         case "loop": redirect(id, to: "/loop")
         case "large": server?[id]?.respond(Response(body: Array((String(repeating: "x", count: 5000) + "end").utf8)))
+        case "huge": server?[id]?.respond(Response(body: [UInt8](repeating: 32, count: FetchRun.maxBodySize + 1)))
         case "stream":
             server?[id]?.beginStream(Response())
             server?[id]?.sendPiece(Array("begun".utf8))

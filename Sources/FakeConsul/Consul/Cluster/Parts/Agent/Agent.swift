@@ -148,6 +148,10 @@ final class AgentMemory {
     var keyrings: [KeyringFile: Keyring] = [:]
     /// The leaf certificates of `Mesh`, which makes this when a service first asks for one.
     var leafCertificates: AnyObject?
+    /// The work of `Mesh` that requests and renews `autoTLSCertificate`.
+    var autoTLS: AnyObject?
+    /// The agent's own certificate from the Connect CA; nil if it has none.
+    var autoTLSCertificate: AutoTLSCertificate?
     /// The background work. The process begins it when it starts.
     var remoteExec: RemoteExec?
     var coordinates: CoordinateUpdates?

@@ -14,7 +14,7 @@ indirect enum Operation {
     /// read blocks for up to `maxWait`, and runs again whenever something that it read has changed.
     case agent(as: String, maxWait: Duration? = nil, (inout AgentView) throws(ConsulError) -> Reply)
     /// Reads or changes the agent's services and checks. The closure checks the request, and returns the work to do.
-    case local(as: String, (AgentView) throws(ConsulError) -> LocalWork)
+    case local(as: String, isRead: Bool, (AgentView) throws(ConsulError) -> LocalWork)
     /// Changes something else at the agent. The closure runs once, and reports the result when it is done.
     case work(as: String, (AgentView, @escaping Completion<Reply>) throws(ConsulError) -> Void)
     /// Ends the client's connection without an answer, as Go does if a handler panics.
@@ -169,6 +169,8 @@ struct Write {
     var prepare: Preparation = { _ in .reply(.empty) }
     /// Changes errors before the client gets them; nil to keep the server's text.
     var rewords: ((ConsulError) -> ConsulError)?
+    /// The documents that the leader has fetched for this write (`Prepared.fetch`).
+    var fetched: [FetchRequest: FetchResult] = [:]
 
     typealias Preparation = (inout LeaderView) throws(ConsulError) -> Prepared
 }
@@ -183,6 +185,8 @@ struct LeaderView {
     var random: SeededRandom
     /// The sessions whose TTL starts again now. This is not logged, because only the leader tracks TTLs.
     var renewedSessions: [Session] = []
+    /// The documents that the leader has fetched for this write (`Prepared.fetch`).
+    var fetched: [FetchRequest: FetchResult] = [:]
 
     /// Returns a random ID that is not taken yet.
     mutating func newID(unless isTaken: (StateStore, String) -> Bool) -> String {
@@ -196,6 +200,8 @@ indirect enum Prepared {
     case propose(Command, render: (CommandResult) throws(ConsulError) -> Reply)
     /// Does other work on the leader. The closure gets the cluster and the leader, and reports the result.
     case perform((Cluster, Agent, @escaping Completion<Reply>) -> Void)
+    /// Fetches a document from outside the simulation, and then prepares the write again.
+    case fetch(FetchRequest)
     /// Answers without a log entry.
     case reply(Reply)
 }

@@ -12,6 +12,8 @@ struct RequestBook {
     private var stalled: Set<RequestID> = []
     /// Callers that wait for a server outside the simulation.
     private var relayed: [RequestID: ReplyTarget] = [:]
+    /// Writes that wait for a document from outside the simulation.
+    var fetches = PendingFetches()
     /// Requests that wait until an agent has written its services and checks to the catalog.
     var localWaits = LocalWaits()
     private var paused: [ObjectIdentifier: ForwardedRequest] = [:]
@@ -40,7 +42,7 @@ struct RequestBook {
         return lastReport
     }
 
-    var awaitsReports: Bool { !reports.isEmpty }
+    var awaitsReports: Bool { !reports.isEmpty || !fetches.isEmpty }
 
     mutating func reported(_ number: UInt64) -> ((String?) -> Void)? { reports.removeValue(forKey: number)?.proceed }
 
@@ -58,7 +60,10 @@ struct RequestBook {
     }
 
     /// The number of clients' requests that cannot make progress by themselves.
-    var stuckCount: Int { stalled.count + relayed.keys.count { open.contains($0) } }
+    var stuckCount: Int {
+        let fetching = fetches.waitingRequests.count { open.contains($0) }
+        return stalled.count + fetching + relayed.keys.count { open.contains($0) }
+    }
 
     /// Notes that a request waits for another agent.
     mutating func await(_ id: RequestID, at agent: Int) { awaiting[id] = agent }
@@ -73,6 +78,7 @@ struct RequestBook {
         let ended = awaiting.filter { $0.value == agent }.keys.sorted { $0.serial < $1.serial }
         for id in ended { awaiting[id] = nil }
         localWaits.removeAll(at: agent)
+        fetches.removeAll(at: agent)
         reports = reports.filter { $0.value.agent != agent }
         return ended
     }
@@ -99,19 +105,38 @@ struct RequestBook {
 
 /// The requests that wait for agents' syncs. They continue in one order, but only changed agents are searched.
 struct LocalWaits {
+    enum Condition {
+        /// The end of the sync that the request has begun.
+        case sync(ticket: UInt64)
+        /// The agent's lock, to read. As with Go's `RWMutex`, waiting readers get it before the next sync does, so they
+        /// only wait for the sync that was running when they came.
+        case readLock(endedSyncs: UInt64)
+        /// The agent's lock, to change something.
+        case writeLock
+    }
+
     final class Wait {
         let caller: Caller
-        /// The sync that the request has begun; nil if it waits for the agent's lock.
-        let sync: UInt64?
+        let condition: Condition
         let proceed: () throws(ConsulError) -> Void
-        /// The place among all waits: first those for a sync, newest first, then the others, oldest first.
+        /// The place among all waits: those for a sync, newest first, then readers and writers, oldest first.
         fileprivate var rank = 0
 
-        init(_ caller: Caller, for sync: UInt64?, then proceed: @escaping () throws(ConsulError) -> Void) {
-            (self.caller, self.sync, self.proceed) = (caller, sync, proceed)
+        init(_ caller: Caller, for condition: Condition, then proceed: @escaping () throws(ConsulError) -> Void) {
+            self.caller = caller
+            self.condition = condition
+            self.proceed = proceed
         }
 
-        var isOver: Bool { sync.map { caller.agent.local.syncs.isDone($0) } ?? !caller.agent.local.isHeld }
+        var isOver: Bool {
+            switch condition {
+            case .sync(let ticket): caller.agent.local.syncs.isDone(ticket)
+            case .readLock(let ended): !caller.agent.local.isHeld || caller.agent.local.syncs.endedCount != ended
+            case .writeLock: !caller.agent.local.isHeld
+            }
+        }
+
+        fileprivate var isWriter: Bool { if case .writeLock = condition { true } else { false } }
     }
 
     /// Sorted by rank.
@@ -121,9 +146,17 @@ struct LocalWaits {
 
     mutating func add(_ wait: Wait) {
         count += 1
-        wait.rank = wait.sync == nil ? count : -count
         let agent = wait.caller.agent.number
-        let place = wait.sync == nil ? byAgent[agent]?.count ?? 0 : 0
+        var place = byAgent[agent]?.count ?? 0
+        switch wait.condition {
+        case .sync:
+            wait.rank = -count
+            place = 0
+        case .readLock:
+            wait.rank = count
+            place = byAgent[agent]?.firstIndex(where: \.isWriter) ?? place
+        case .writeLock: wait.rank = Int.max / 2 + count
+        }
         byAgent[agent, default: []].insert(wait, at: place)
     }
 
@@ -134,8 +167,8 @@ struct LocalWaits {
     mutating func takeNext() -> Wait? {
         var next: Wait?
         for agent in changedAgents {
-            // If the first wait for the lock is not over, none is.
-            guard let wait = byAgent[agent]?.first(where: { $0.sync == nil || $0.isOver }), wait.isOver else {
+            // If the first writer cannot continue, none can.
+            guard let wait = byAgent[agent]?.first(where: { $0.isWriter || $0.isOver }), wait.isOver else {
                 changedAgents.remove(agent)
                 continue
             }

@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: MIT
+
+/// The certificate that a client agent has from its servers, with `auto_encrypt` or `auto_config`. All texts are PEM.
+struct AutoTLSCertificate: Equatable, Sendable, BinaryRecord {
+    /// The agent's certificate, followed by the intermediates.
+    var chain = ""
+    var key = ""
+    /// The roots of the Connect CA. With `verify_incoming`, they are trusted for client certificates, too.
+    var roots = ""
+
+    mutating func fields(_ io: inout some BinaryFields) { io(&chain, &key, &roots) }
+}

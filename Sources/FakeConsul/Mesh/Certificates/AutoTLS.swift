@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: MIT
+
+/// Requests a client agent's own certificate from the Connect CA, and renews it (`consul agent/auto-config`).
+final class AutoTLS {
+    private unowned let agent: Agent
+    private unowned let cluster: Cluster
+    /// Separate from the certificates of services, which clients can read.
+    private let leaves: LeafCertificates
+    private var failures = 0
+    /// The index of the last certificate that the agent has put to use.
+    private var usedIndex: UInt64 = 0
+
+    /// The longest pause between two attempts.
+    private static let maxPause = Duration.seconds(600)
+
+    /// Starts the work if the agent's configuration asks for it.
+    static func start(of agent: Agent, in cluster: Cluster) {
+        guard agent.configuration.isGivenCertificates else { return }
+        let work = AutoTLS(of: agent, in: cluster)
+        agent.autoTLS = work
+        // An agent that resumes from a checkpoint gets its certificate back first.
+        cluster.later(.zero, at: agent) { [unowned work] in
+            work.adoptCertificate()
+            work.awaitServer(pause: .milliseconds(10))
+        }
+    }
+
+    private init(of agent: Agent, in cluster: Cluster) {
+        self.agent = agent
+        self.cluster = cluster
+        leaves = LeafCertificates(of: agent, in: cluster)
+    }
+
+    private var request: LeafRequest {
+        let configuration = agent.configuration
+        let isAutoConfig = configuration.autoConfig.isEnabled
+        var options = QueryOptions()
+        options.datacenter = agent.identity.datacenter
+        // With `auto_config`, the intro token authorizes the request, and the servers create the agent's ACL token.
+        options.token = isAutoConfig ? cluster.simulationToken : agent.tokens.agentOrUser
+        var names = AlternativeNames(
+            dnsNames: ["localhost"], ipAddresses: ["127.0.0.1", "::1"].compactMap { IPAddress($0) })
+        names.dnsNames += isAutoConfig ? configuration.autoConfig.dnsSANs : configuration.autoEncrypt.dnsSAN
+        names.ipAddresses += isAutoConfig ? configuration.autoConfig.ipSANs : configuration.autoEncrypt.ipSAN
+        let request = LeafRequest(service: agent.identity.nodeName, options: options)
+        request.agentNames = names
+        if agent.autoTLSCertificate == nil {
+            request.checkServer = isAutoConfig ? Self.checkAutoConfig : Self.checkAutoEncrypt
+        }
+        return request
+    }
+
+    private static func checkAutoEncrypt(_ server: AgentConfiguration) throws(ConsulError) {
+        guard server.autoEncrypt.allowTLS else {
+            throw .internal("AutoEncrypt.AllowTLS must be enabled in order to use this endpoint")
+        }
+    }
+
+    private static func checkAutoConfig(_ server: AgentConfiguration) throws(ConsulError) {
+        guard server.autoConfig.authorizerEnabled else { throw .internal("Auto Config is disabled") }
+    }
+
+    private func adoptCertificate() {
+        guard let chain = agent.autoTLSCertificate?.chain, let leaf = try? Certificate(pem: chain),
+            let uri = leaf.alternativeNames.uris.first, let id = try? SpiffeID(uri: uri)
+        else { return }
+        leaves.adopt(IssuedCertificate(leaf, id: id, chain: []), for: request.key)
+    }
+
+    /// Waits until the agent has joined. Consul calls the addresses of `retry_join` directly, so this is no failure.
+    private func awaitServer(pause: Duration) {
+        guard agent.servers.isEmpty else { return refresh() }
+        cluster.later(pause, at: agent) { [unowned self] in awaitServer(pause: min(pause * 2, .milliseconds(500))) }
+    }
+
+    private func refresh() {
+        let request = request
+        _ = leaves.asked(for: request.key, at: cluster.now)
+        leaves.whenRefreshed(request.key) { [unowned self] in refreshed(leaves[request.key]) }
+        leaves.refresh(request, revalidates: false)
+    }
+
+    private func refreshed(_ entry: LeafCertificates.Entry?) {
+        if let error = entry?.lastError { return failed(error) }
+        failures = 0
+        if let issued = entry?.certificate, issued.index != usedIndex {
+            usedIndex = issued.index
+            if agent.autoTLSCertificate == nil, agent.configuration.autoEncrypt.tls {
+                cluster.log(.info, AgentLog.Line("agent.auto_config", "automatically upgraded to TLS"), of: agent)
+            }
+            agent.autoTLSCertificate = AutoTLSCertificate(
+                chain: issued.certPEM, key: issued.privateKeyPEM, roots: leaves.roots.map(\.rootCert).joined())
+        }
+        // The pause keeps a certificate that is always due, or a rate limit, from stopping the clock.
+        cluster.later(.seconds(1), at: agent) { [unowned self] in refresh() }
+    }
+
+    /// Retries at once after the first failure, then after 1, 2, 4 and more seconds, with up to 25% of jitter.
+    private func failed(_ error: ConsulError) {
+        let method = agent.configuration.autoConfig.isEnabled ? "AutoConfig.InitialConfiguration" : "AutoEncrypt.Sign"
+        let message = agent.autoTLSCertificate == nil ? "\(method) RPC failed" : "error in handling cache update event"
+        cluster.log(.error, AgentLog.Line("agent.auto_config", message, ["error": error.message]), of: agent)
+        failures += 1
+        let pause = failures == 1 ? .zero : min(.seconds(1 << min(failures - 2, 10)), Self.maxPause)
+        let jitter = pause > .zero ? cluster.random.leaves.duration(upTo: pause / 4) : .zero
+        cluster.later(pause + jitter, at: agent) { [unowned self] in refresh() }
+    }
+}

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: MIT
+
+import Foundation
+import TestSupport
+import Testing
+
+@testable import FakeConsul
+
+/// Fetches of documents over real sockets.
+@Suite(.live) struct FetchRunTests {
+    private func fetch(_ path: String, timeout: Duration = .seconds(20)) throws -> FetchResult {
+        let bench = try ProbeBench()
+        return bench.fetch(FetchRequest(url: "http://127.0.0.1:\(bench.port)\(path)"), timeout: timeout)
+    }
+
+    @Test func fetch_followsRedirects_andDecompresses() throws {
+        let result = try fetch("/to/gzip/0")
+        expectEqual([result.status, result.text], ["200 OK", "hello"])
+    }
+
+    @Test func fetch_hasLimits() throws {
+        expectEqual(try fetch("/huge").bodyError, "http: response body too large")
+        expect(try fetch("/loop").requestError?.hasSuffix("stopped after 10 redirects") == true)
+        expect(try fetch("/silent", timeout: .milliseconds(100)).requestError?.hasSuffix("deadline exceeded") == true)
+    }
+
+    @Test func closedPort_givesGosError() throws {
+        let request = FetchRequest(url: "http://127.0.0.1:1/x")
+        expectEqual(try ProbeBench().fetch(request), .refused(request))
+    }
+
+    @Test(.enabled(if: TLSFixtures.hasLibrary)) func https_needsTheCACertificate() throws {
+        let settings = TLSFixtures.settings()
+        let fetch = { (ca: String) in
+            let bench = try ProbeBench(tls: TLSAcceptor(settings, timeout: .seconds(20)))
+            return bench.fetch(FetchRequest(url: "https://127.0.0.1:\(bench.port)/status/200", caCertificates: ca))
+        }
+        expectEqual(try fetch(String(contentsOfFile: settings.caFile, encoding: .utf8)).status, "200 OK")
+        expect(try fetch("").requestError?.hasSuffix("x509: certificate signed by unknown authority") == true)
+    }
+}

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: MIT
+
+@testable import FakeConsul
+
+extension TestWorld {
+    /// Adds agents as if each had a process, and lets them form a cluster.
+    ///
+    /// - Parameter agents: the name of each agent, and the members of its JSON configuration.
+    func joinProcesses(_ agents: [(name: String, settings: String)]) throws {
+        for plan in try WorldPlan.deployed(agents).agents {
+            var process = PeerHello()
+            process.name = plan.name
+            process.datacenter = "dc1"
+            process.federation = "dc1"
+            let agent = TestWorld(WorldPlan(agents: [plan], seed: 1)).cluster.agents[0]
+            try change { try $0.take(.joined(process: process, [AgentRecord(withoutDataOf: agent)])) }
+        }
+        advance(by: .seconds(30))
+    }
+}
