@@ -29,7 +29,7 @@ struct AddressTemplateTests {
     @Test(arguments: [
         ("{{ Nonsense }}", "function \"Nonsense\" not defined"), ("{{ GetPrivateIP", "unclosed action"),
         ("{{ }}", "missing value for command"), (#"{{ GetInterfaceIP "eth0 }}"#, "unterminated quoted string"),
-        ("{{ (GetPrivateIP }}", "unclosed left paren"), ("{{ $x }}", "unexpected \"$\" in command"),
+        ("{{ (GetPrivateIP }}", "unclosed left paren"), ("{{ $x }}", "undefined variable \"$x\""),
     ]) func mistakes_areRefused(_ template: String, _ message: String) {
         let quoted = AddressTemplate.quoted(template)
         #expect(throws: FormatError("unable to parse template \(quoted): template: sockaddr.Parse:1: \(message)")) {

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: MIT
 
-/// Evaluates templates with go-sockaddr's functions for the interfaces of a machine.
+/// The functions that go-sockaddr adds to templates, for the interfaces of a machine.
 struct AddressFunctions {
     let interfaces: NetworkInterfaces
 
-    typealias Term = AddressTemplate.Term
+    typealias Value = AddressTemplate.Value
 
     static let names = [
         "GetAllInterfaces", "GetDefaultInterfaces", "GetPrivateInterfaces", "GetPublicInterfaces", "sort", "exclude",
@@ -12,36 +12,7 @@ struct AddressFunctions {
         "GetPublicIPs", "GetInterfaceIP", "GetInterfaceIPs",
     ]
 
-    func text(of term: Term) throws(FormatError) -> String {
-        switch try value(of: term) {
-        case .string(let text): text
-        case .number(let number): String(number)
-        case .addresses(let addresses): "[" + addresses.map(\.network.text).joined(separator: " ") + "]"
-        case .dot, .function, .pipeline: ""
-        }
-    }
-
-    private func value(of term: Term) throws(FormatError) -> Term {
-        switch term {
-        case .string, .number, .addresses: return term
-        case .dot: return .addresses(interfaces.addresses)
-        case .function(let name): return try call(name, with: [])
-        case .pipeline(let commands):
-            var last: Term?
-            for command in commands {
-                if case .function(let name) = command[0] {
-                    let arguments = try command.dropFirst().map { (term) throws(FormatError) in try value(of: term) }
-                    last = try call(name, with: arguments + (last.map { [$0] } ?? []))
-                } else {
-                    try refuse(if: command.count > 1 || last != nil, "can't give argument to non-function")
-                    last = try value(of: command[0])
-                }
-            }
-            return last ?? .string("")
-        }
-    }
-
-    private func call(_ name: String, with values: [Term]) throws(FormatError) -> Term {
+    func call(_ name: String, with values: [Value]) throws(FormatError) -> Value {
         let arguments = Arguments(name: name, values: values)
         do throws(FormatError) {
             if name.hasPrefix("Get") { return try source(name, arguments) }
@@ -50,7 +21,7 @@ struct AddressFunctions {
         } catch { throw FormatError("error calling \(name): \(error.message)") }
     }
 
-    private func source(_ name: String, _ arguments: Arguments) throws(FormatError) -> Term {
+    private func source(_ name: String, _ arguments: Arguments) throws(FormatError) -> Value {
         let all = interfaces.addresses
         if name.hasPrefix("GetInterfaceIP") {
             try arguments.expect(1)
@@ -84,12 +55,15 @@ struct AddressFunctions {
         return try filtered(ordered, word, "rfc", "6890")
     }
 
-    private func ips(_ addresses: some Collection<InterfaceAddress>) -> Term {
+    private func ips(_ addresses: some Collection<InterfaceAddress>) -> Value {
         .string(addresses.map(\.address.description).joined(separator: " "))
     }
 
     private func attributes(_ arguments: Arguments) throws(FormatError) -> String {
         let name = try arguments.string(0)
+        if arguments.name == "attr", arguments.values.count == 2, case .address(let address) = arguments.values[1] {
+            return try address.attribute(name)
+        }
         if arguments.name == "attr" { return try arguments.addresses(2).first?.attribute(name) ?? "" }
         let texts = try arguments.addresses(3).map { (address) throws(FormatError) in try address.attribute(name) }
         return texts.joined(separator: try arguments.string(1))
@@ -120,7 +94,7 @@ struct AddressFunctions {
 
     private struct Arguments {
         let name: String
-        let values: [Term]
+        let values: [Value]
 
         func expect(_ count: Int) throws(FormatError) {
             try refuse(if: values.count != count, "wrong number of args for \(name): want \(count) got \(values.count)")
