@@ -107,11 +107,41 @@ struct LockPlanTests {
         expectEqual(lock.errors, ["signal: killed"])
     }
 
-    @Test func agentThatIsCutOff_endsTheChild_beforeTheSessionExpires() {
-        let lock = start(plan(), child: .init(lifetime: .seconds(60)))
+    @Test func agentThatIsCutOff_endsTheChild_onlyAfterTheSessionsTTL() {
+        let lock = start(plan(), child: .init(lifetime: .seconds(600)))
         testbed.advance(by: .seconds(1))
         testbed.inject(Injection(.partition([[.clients]])))
-        expect(testbed.advance(within: .seconds(16)) { !lock.hasChild })
+        testbed.advance(by: .seconds(16))
+        expect(lock.hasChild)
+        expect(testbed.advance(within: .seconds(500)) { !lock.hasChild })
+    }
+
+    @Test func restoreWithoutTheSession_leavesTheChildRunning_untilARivalTakesTheLock() throws {
+        let snapshot = try require(testbed.request("GET", "/v1/snapshot")).body
+        let lock = start(plan(), child: .init(lifetime: .seconds(600)))
+        testbed.advance(by: .seconds(2))
+        testbed.send("PUT", "/v1/snapshot", snapshot, to: 0, within: .seconds(10)) { expectEqual($0.status, 200) }
+        testbed.advance(by: .seconds(30))
+        expectEqual(testbed.request("GET", "/v1/kv/jobs/report/.lock")?.status, 404)
+        expect(lock.hasChild)
+        let rival = start(plan(), child: .init(lifetime: .seconds(600)))
+        wait(.seconds(1), for: lock)
+        expectEqual(lock.errors, ["signal: terminated"])
+        expect(lock.status == 0 && rival.hasChild)
+    }
+
+    @Test func waitingCommandWhoseSessionIsGone_failsWhenTheLockIsFree() throws {
+        _ = start(plan())
+        testbed.advance(by: .seconds(1))
+        let waiting = start(LockPlan(prefix: "jobs/report", sessionName: "waiting"))
+        testbed.advance(by: .seconds(1))
+        let sessions = testbed.request("GET", "/v1/session/list")?.json.elements ?? []
+        let id = try require(sessions.first { $0.text("Name") == "waiting" }).text("ID")
+        testbed.request("PUT", "/v1/session/destroy/" + id)
+        wait(for: waiting)
+        expectEqual(waiting.status, 1)
+        expect(
+            waiting.errors.joined().hasPrefix("Lock acquisition failed: failed to acquire lock"), "\(waiting.errors)")
     }
 }
 

@@ -180,13 +180,19 @@ extension Subcommand {
             }
             return first
         }
-        let answer = try call.ask(path(type), or: "Error reading resources for type \(type)")
+        let answer = try call.ask(path(type), consistency(call), or: "Error reading resources for type \(type)")
         Terminal.print(answer.pretty(indentation: "    "))
+    }
+
+    /// Resources are read consistently, unless `-stale` is set.
+    private static func consistency(_ call: CommandCall) -> KeyValuePairs<String, String?> {
+        ["consistent": call.isOn("stale") ? nil : ""]
     }
 
     private static let readResource: Subcommand = consul("resource read") { call in
         let (type, name) = try call.resource()
-        let answer = try call.ask("\(path(type))/\(name.escaped)", or: "Error reading resource \(type)/\(name)")
+        let answer = try call.ask(
+            "\(path(type))/\(name.escaped)", consistency(call), or: "Error reading resource \(type)/\(name)")
         Terminal.print(answer.pretty(indentation: "    "))
     }
 

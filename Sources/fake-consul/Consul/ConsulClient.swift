@@ -24,7 +24,6 @@ struct ConsulClient {
     private let client: AgentClient
     /// Parameters of every request: the datacenter, the namespace, the partition.
     private let parameters: Query
-    private let allowsStale: Bool
 
     /// Asks an agent a question. Returns nil if the answer is 404.
     func find(_ path: String, _ query: Query = []) throws -> JSONValue? {
@@ -33,7 +32,7 @@ struct ConsulClient {
 
     /// Asks an agent a question. Any status but 200 is an error.
     func get(_ path: String, _ query: Query = []) throws -> JSONValue {
-        let answer = try send("GET", path, allowsStale ? query + [("stale", "")] : query)
+        let answer = try send("GET", path, query)
         return JSONValue.reading(answer.body) ?? .null
     }
 
@@ -115,7 +114,6 @@ extension ConsulClient {
             ("dc", call.values["datacenter"]), ("ns", call.setting("namespace", "CONSUL_NAMESPACE")),
             ("partition", call.setting("partition", "CONSUL_PARTITION")),
         ].compactMap { name, value in value.flatMap { $0.isEmpty ? nil : (name, $0) } }
-        allowsStale = call.isOn("stale")
     }
 
     /// Returns the value of a variable. Consul takes a wrong one for false, and warns.

@@ -142,6 +142,12 @@ extension CommandCall {
         [values[flag], Environment[variable]].compactMap { $0 }.first { !$0.isEmpty }
     }
 
+    /// The parameter for `-stale`, if it is set. Most of Consul's commands accept the flag, but only a few send it.
+    var staleQuery: ConsulClient.Query { isOn("stale") ? [("stale", "")] : [] }
+
+    /// The value of that parameter for `ask`; nil without the flag.
+    var staleValue: String? { isOn("stale") ? "" : nil }
+
     func duration(_ flag: String) -> Duration? { values[flag].flatMap { Duration(goText: $0) } }
 
     /// The values of a flag that takes `key=value` and may be repeated, sorted by key. The last value of a key counts.

@@ -15,12 +15,12 @@ extension Subcommand {
         if names, !lists {
             let separator = call.values["separator"] ?? "/"
             let found = try call.explaining("Error querying Consul agent") {
-                try consul.find(path, [("keys", ""), ("separator", separator)])
+                try consul.find(path, [("keys", ""), ("separator", separator)] + call.staleQuery)
             }
             return found?.elements.forEach { Terminal.print($0.text) } ?? ()
         }
         let pairs = try call.explaining("Error querying Consul agent") {
-            try consul.find(path, lists ? [("recurse", "")] : [])?.elements ?? []
+            try consul.find(path, call.staleQuery + (lists ? [("recurse", "")] : []))?.elements ?? []
         }
         if pairs.isEmpty, !lists { throw CommandError("Error! No key exists at: \(key)") }
         for (number, pair) in pairs.enumerated() {
@@ -48,7 +48,7 @@ extension Subcommand {
         let key = try call.key()
         let consul = try call.consul()
         let pairs = try call.explaining("Error querying Consul agent") {
-            try consul.find("/v1/kv/" + key.escaped, [("recurse", "")])?.elements ?? []
+            try consul.find("/v1/kv/" + key.escaped, [("recurse", "")] + call.staleQuery)?.elements ?? []
         }
         let entries = pairs.map { pair in
             JSONValue.object(

@@ -24,7 +24,7 @@ extension Subcommand {
 
     private static let listPeers: Subcommand = consul("operator raft list-peers", reach: .servers) { call in
         let answer = try call.ask(
-            "/v1/operator/raft/configuration", of: call.client(),
+            "/v1/operator/raft/configuration", ["stale": call.staleValue], of: call.client(),
             or: "Error getting peers: Failed to retrieve raft configuration")
         let servers = answer.list("Servers")
         let index = { (server: JSONValue) in UInt64(server.text("LastIndex")) ?? 0 }
@@ -57,7 +57,7 @@ extension Subcommand {
     private static let transferLeader: Subcommand = consul("operator raft transfer-leader", reach: .servers) { call in
         let consul = try call.client()
         let text = "Error transfering leadership: Failed to transfer leadership"
-        var query = call.isOn("stale") ? [(name: "stale", value: "")] : []
+        var query = call.staleQuery
         if release.has(.transferLeaderByID), let id = call.given("id") { query.append(("id", id)) }
         do {
             let answer = try consul.send("POST", "/v1/operator/raft/transfer-leader", query)
@@ -68,12 +68,12 @@ extension Subcommand {
 
     private static let configurationPath = "/v1/operator/autopilot/configuration"
 
-    private static func configuration(_ call: CommandCall, _ consul: ConsulClient) throws -> JSONValue {
-        try call.ask(configurationPath, of: consul, or: "Error querying Autopilot configuration")
-    }
+    private static func configuration(_ call: CommandCall, _ consul: ConsulClient, stale: String? = nil) throws
+        -> JSONValue
+    { try call.ask(configurationPath, ["stale": stale], of: consul, or: "Error querying Autopilot configuration") }
 
     static let autopilotConfiguration: Subcommand = consul("operator autopilot get-config", reach: .servers) { call in
-        let settings = try configuration(call, call.client())
+        let settings = try configuration(call, call.client(), stale: call.staleValue)
         for setting in AutopilotSetting.all {
             Terminal.print("\(setting.name) = \(setting.text(settings[setting.name]))")
         }
@@ -107,7 +107,8 @@ extension Subcommand {
 
     static let autopilotState: Subcommand = consul("operator autopilot state", reach: .servers) { call in
         let state = try call.ask(
-            "/v1/operator/autopilot/state", of: call.client(), or: "Error querying Autopilot state")
+            "/v1/operator/autopilot/state", ["stale": call.staleValue], of: call.client(),
+            or: "Error querying Autopilot state")
         try call.show(json: state, text: description(of: state))
     }
 

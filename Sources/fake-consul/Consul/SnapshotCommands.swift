@@ -31,7 +31,7 @@ extension Subcommand {
         var bytes: [UInt8] = []
         var progress = Progress()
         let answer = try call.explaining("Error saving snapshot") {
-            try consul.send("GET", "/v1/snapshot", call.isOn("stale") ? [("stale", "")] : []) { piece in
+            try consul.send("GET", "/v1/snapshot", call.staleQuery) { piece in
                 bytes += piece
                 progress.show("Received \(size(bytes.count))")
                 return true

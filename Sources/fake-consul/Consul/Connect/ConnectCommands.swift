@@ -12,7 +12,7 @@ extension Subcommand {
     private static let getAuthority: Subcommand = consul("connect ca get-config", reach: .servers) { call in
         let consul = try call.client()
         let configuration = try call.explaining("Error querying CA configuration") {
-            try consul.get("/v1/connect/ca/configuration")
+            try consul.get("/v1/connect/ca/configuration", call.staleQuery)
         }
         Terminal.print(configuration.pretty(indentation: "\t"))
     }

@@ -5,16 +5,15 @@ import LibC
 
 /// `consul lock`: takes a lock, or one of several slots of a semaphore, runs a child process, and gives it back.
 ///
-/// The child process ends before anyone else can have the lock: as soon as the session has not been renewed for its
-/// TTL. Consul expires it later than that, and then keeps the lock from others for the lock-delay. Semaphores have no
-/// lock-delay: if the agent's node fails, another slot may be taken while the child process is ending.
+/// Like Consul's, it learns of a lost lock only from its blocking query on the key, never from a failed renewal. So the
+/// child process can run on without the lock, for example after a snapshot is restored.
 struct LockPlan: CommandPlan {
     enum Phase { case waiting, holding, stopping, releasing }
 
     let prefix, sessionName: String
     /// How many may hold the lock at a time. From 2 on it is a semaphore.
     var limit = 1
-    /// How often a request that failed is repeated.
+    /// How often a failed read is retried while the lock is held. Other requests are not retried.
     var retries = 3
     /// How long to wait for the lock; zero for ever.
     var timeout = Duration.zero
@@ -26,13 +25,15 @@ struct LockPlan: CommandPlan {
     var agenda = Agenda<LockPlan>()
     private(set) var phase = Phase.waiting
     private(set) var session = ""
-    /// When the last renewal was sent that succeeded.
+    /// The time of the last successful renewal.
     private(set) var renewed = Instant(nanoseconds: 0)
     private(set) var deadline: Instant?
     private(set) var failures = 0
     private(set) var status: Int32 = 0
 
     private static let ttl = Duration.seconds(15)
+    /// Consul's default `wait`, which the query of a lock's holder uses.
+    private static let monitorWait = Duration.seconds(300)
 
     private struct Lock {
         /// The sessions that hold it and are alive.
@@ -64,13 +65,13 @@ struct LockPlan: CommandPlan {
     }
 
     private mutating func openSession() {
-        renewed = agenda.now
         let behavior = isSemaphore ? "delete" : "release"
         let body: JSONValue = ["Behavior": .string(behavior), "Name": .string(sessionName), "TTL": "15s"]
         ask("PUT", "/v1/session/create", [], body) { plan, answer in
             guard answer.status == 200 else { return plan.giveUp("failed to create session", answer) }
             plan.session = answer.json.text("ID")
-            plan.keepSession()
+            plan.renewed = plan.agenda.now
+            plan.renewSession(after: Self.ttl / 2)
             guard plan.isSemaphore else { return plan.look() }
             // This key shows that the session is alive.
             let path = plan.path(plan.key(plan.session))
@@ -80,30 +81,24 @@ struct LockPlan: CommandPlan {
         }
     }
 
-    private mutating func keepSession() {
-        wait(.seconds(1)) { plan in
-            let asked = plan.agenda.now
-            if asked - plan.renewed >= Self.ttl { return plan.loseSession() }
-            plan.keepSession()
-            guard asked - plan.renewed >= Self.ttl / 2 else { return }
-            plan.ask("PUT", "/v1/session/renew/" + plan.session, patience: .seconds(5)) { plan, answer in
-                if answer.status == 404 { return plan.loseSession() }
-                if answer.status == 200 { plan.renewed = max(plan.renewed, asked) }
+    /// Renews the session until it is gone, or no renewal has succeeded for its TTL (`RenewPeriodic`).
+    private mutating func renewSession(after pause: Duration) {
+        guard agenda.now - renewed <= Self.ttl else { return }
+        wait(pause) { plan in
+            plan.ask("PUT", "/v1/session/renew/" + plan.session) { plan, answer in
+                if answer.status == 404 { return }
+                guard answer.status == 200 else { return plan.renewSession(after: .seconds(1)) }
+                plan.renewed = plan.agenda.now
+                plan.renewSession(after: Self.ttl / 2)
             }
         }
-    }
-
-    private mutating func loseSession() {
-        if phase == .holding { return stop() }
-        forget()
-        openSession()
     }
 
     // MARK: Lock
 
     /// Reads the lock, and takes it once it is free. Later watches that it stays ours, and in the end deletes it.
     private mutating func look(after index: UInt64? = nil, wasRefused: Bool = false) {
-        var time = Self.ttl
+        var time = phase == .holding ? Self.monitorWait : Self.ttl
         if phase == .waiting, timeout > .zero {
             let end = deadline ?? agenda.now + timeout
             if agenda.now >= end { return interrupted() }
@@ -113,7 +108,7 @@ struct LockPlan: CommandPlan {
         let (place, query) = isSemaphore ? (prefix, [(name: "recurse", value: "")]) : (key(), [])
         let consistency = phase == .holding ? [(name: "consistent", value: "")] : []
         follow(path(place), query + consistency, after: index, upTo: time) { plan, answer in
-            guard let lock = plan.lock(in: answer) else { return plan.retry("failed to read lock", answer) }
+            guard let lock = plan.lock(in: answer) else { return plan.readFailed(answer) }
             plan.failures = 0
             let isOurs = lock.holders.contains(plan.session)
             if plan.phase == .holding { return isOurs ? plan.look(after: answer.index) : plan.stop() }
@@ -153,15 +148,17 @@ struct LockPlan: CommandPlan {
         ask("PUT", path(key()), [mode, flags], isSemaphore ? value : nil) { plan, answer in
             if answer.isTrue { return plan.hold() }
             if answer.status == 200 { return plan.look(wasRefused: true) }
-            // The next read tells whether the write has succeeded after all.
-            plan.retry("failed to acquire lock", answer)
+            plan.giveUp(plan.isSemaphore ? "failed to update lock" : "failed to acquire lock", answer)
         }
     }
 
-    private mutating func retry(_ what: String, _ answer: PlanAnswer) {
+    private mutating func readFailed(_ answer: PlanAnswer) {
+        guard phase == .holding else {
+            return giveUp(isSemaphore ? "failed to read prefix" : "failed to read lock", answer)
+        }
         failures += 1
-        if failures <= retries, [0, 500].contains(answer.status) { return wait(.seconds(1)) { $0.look() } }
-        if phase == .holding { stop() } else { giveUp(what, answer) }
+        guard failures <= retries, [0, 500].contains(answer.status) else { return stop() }
+        wait(.seconds(1)) { $0.look() }
     }
 
     // MARK: Child process

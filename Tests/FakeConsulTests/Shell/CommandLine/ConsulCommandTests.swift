@@ -60,6 +60,30 @@ import Testing
         await consul.stop()
     }
 
+    /// All of these commands accept `-stale`, but Consul's send it only for some.
+    @Test func withoutALeader_onlyCommandsThatSendStale_succeed() async throws {
+        let sendingStale = [
+            "kv get a", "kv export a", "operator raft list-peers", "operator autopilot get-config",
+            "connect ca get-config",
+        ]
+        let ignoringStale = [
+            "catalog services", "catalog nodes", "config list -kind=mesh", "config read -kind=mesh -name=mesh",
+            "intention list",
+        ]
+        let commands = (sendingStale + ignoringStale).map { command in
+            let arguments = command.hasSuffix(" a") ? command.dropLast(2) + " -stale a" : command + " -stale"
+            return #"(echo "\#(command): $("$0" \#(arguments) 2>&1 | grep -c 'No cluster leader')") &"#
+        }
+        let setup = #""$0" kv put a b && "$0" sim fail no-leader && "$0" sim advance 30s || exit 1"#
+        let script = ([setup] + commands + ["wait"]).joined(separator: "\n")
+        let outcome = try await run([
+            "run", "-sim-servers", "3", "-sim-clients", "1", "--", "sh", "-c", script, BuiltCommand.path,
+        ])
+        let lines = Set(outcome.output.split(separator: "\n").map(String.init))
+        let expected = sendingStale.map { $0 + ": 0" } + ignoringStale.map { $0 + ": 1" }
+        expectEqual(expected.filter { !lines.contains($0) }, [], "\(outcome)")
+    }
+
     @Test func unixSocket_isAnAddressLikeOthers() async throws {
         // A socket's path must be short.
         let name = "\(UInt32.random(in: 0 ... .max))"
