@@ -38,27 +38,47 @@ package struct RuleFile: Sendable {
     /// The metrics that the file's own rules record.
     var recorded: Set<String> { Set(rules.filter { !$0.isAlert }.map(\.name)) }
 
-    /// Reads a rule file.
+    /// Reads a rule file, or Kubernetes manifests that contain rules.
     ///
     /// - Throws: `SettingError` with the place: `rules.yml:9:5: exp: unknown field; did you mean expr?`.
     package init(parsing text: [UInt8], name: String) throws(SettingError) {
         self.name = name
-        let document = try LocatedDocument(ofPrometheus: text, name: name)
-        // In Kubernetes, the rules are the specification of a resource.
-        let isResource = document.value["kind"]?.text == "PrometheusRule"
-        let root = isResource ? "spec" : ""
-        content = (isResource ? document.value["spec"] : document.value) ?? .null
-        do throws(SettingError) {
-            guard case .object = content else { throw SettingError("a rule file begins with groups:", field: root) }
-            var rules: [Rule] = []
-            for (group, members) in try Root(content, at: root).groups.enumerated() {
-                for (number, form) in members.rules.enumerated() {
-                    let path = "\(isResource ? "spec." : "")groups[\(group)].rules[\(number)]."
-                    rules.append(try Rule(form, at: path, in: document))
-                }
+        let sources = try RuleSource.all(in: text, name: name)
+        var rules: [Rule] = []
+        for source in sources {
+            do throws(SettingError) { rules += try Self.rules(of: source) } catch {
+                throw SettingError("\(name):\(source.document.locate(error))")
             }
-            self.rules = rules
-        } catch { throw SettingError("\(name):\(document.locate(error))") }
+        }
+        self.rules = rules
+        content = Self.merged(sources)
+    }
+
+    private static func rules(of source: RuleSource) throws(SettingError) -> [Rule] {
+        guard case .object = source.content else {
+            throw SettingError("a rule file begins with groups:", field: source.path)
+        }
+        let prefix = source.path.isEmpty ? "" : source.path + "."
+        var rules: [Rule] = []
+        for (group, members) in try Root(source.content, at: source.path).groups.enumerated() {
+            for (number, form) in members.rules.enumerated() {
+                rules.append(try Rule(form, at: "\(prefix)groups[\(group)].rules[\(number)].", in: source.document))
+            }
+        }
+        return rules
+    }
+
+    /// Returns one rule file with all groups. Their names get a prefix, because Prometheus rejects duplicates.
+    private static func merged(_ sources: [RuleSource]) -> JSONValue {
+        if sources.count == 1 { return sources[0].content }
+        var groups: [JSONValue] = []
+        for (number, source) in sources.enumerated() {
+            for group in source.content.list("groups") {
+                let name = JSONValue.string("\(number + 1)/\(group.text("name"))")
+                groups.append(.object(group.members.filter { $0.name != "name" } + [("name", name)]))
+            }
+        }
+        return ["groups": .array(groups)]
     }
 
     /// The label that tells the rules apart, as several alerts can have one name.

@@ -292,7 +292,8 @@ extension RuleLint {
     /// Functions whose result keeps a series that is always 0, and shows it.
     private static let keepsEmptySeries = keepsCounter.subtracting(["sum", "max", "avg", "topk", "quantile"])
 
-    /// The reason why a comparison always holds: Consul shows each gauge with labels also without labels, as 0.
+    /// The reason why a comparison always holds: Consul shows each gauge with labels also without labels, as 0, and
+    /// agents show gauges that they never set as 0.
     private func emptySeries(meeting left: PromQL, _ sign: String, _ right: PromQL) -> String? {
         switch (left.form, right.form) {
         case (_, .number(let number)) where Self.holds(0, sign, number): emptySeries(in: left)
@@ -307,7 +308,11 @@ extension RuleLint {
         case .selector(let selector):
             guard let name = selector.metric else { return nil }
             if let recording = recorded[name] { return selector.matchers.isEmpty ? recording.emptySeries : nil }
-            guard let metric = vocabulary.agentMetric(name), metric.kind == .gauge, metric.beginning != .use,
+            guard let metric = vocabulary.agentMetric(name), metric.kind == .gauge, metric.beginning != .use else {
+                return nil
+            }
+            if let reason = unsetGauge(metric, selector, named: name) { return reason }
+            guard
                 // Certificates have no 0 there, but NaN.
                 !metric.name.hasSuffix(".expiry"), let label = metric.labels.first,
                 !selector.matchers.contains(where: { $0.needsOne(of: metric.labels) })
@@ -319,6 +324,21 @@ extension RuleLint {
         case .binary("or", let left, let right): return emptySeries(in: left) ?? emptySeries(in: right)
         case .number, .text, .call, .binary: return nil
         }
+    }
+
+    /// Describes the agents on which a gauge stays 0 because they never set it; nil if there are none, or if the
+    /// selector may leave them out.
+    private func unsetGauge(_ metric: Metric, _ selector: PromQL.Selector, named name: String) -> String? {
+        guard !selector.matchers.contains(where: { $0.label == "instance" }) else { return nil }
+        if metric.name == "agent.tls.cert.expiry" {
+            return "\(name) is 0 on agents without a TLS certificate; compare (\(name) > 0)"
+        }
+        guard metric.scope == .leader, metric.labels.isEmpty else { return nil }
+        if metric.name.hasPrefix("leader.replication.") {
+            return "\(name) is 0 on every agent but the leader of a secondary datacenter; "
+                + "compare max(\(name)) of that datacenter"
+        }
+        return "\(name) is 0 on agents that have never led; compare max(\(name))"
     }
 
     func recordedLabels(_ name: String) -> SeriesLabels? { recorded[name]?.labels }

@@ -192,8 +192,12 @@ extension UInt8 {
 extension LocatedDocument {
     /// Reads a file of Prometheus, in YAML.
     init(ofPrometheus text: [UInt8], name: String) throws(SettingError) {
-        guard text.count <= 1 << 20 else { throw SettingError("\(name): the file is larger than 1 MiB") }
+        try Self.checkSize(of: text, name: name)
         do throws(Failure) { try self.init(parsingYAML: text) } catch { throw SettingError("\(name):\(error)") }
+    }
+
+    static func checkSize(of text: [UInt8], name: String) throws(SettingError) {
+        guard text.count <= 1 << 20 else { throw SettingError("\(name): the file is larger than 1 MiB") }
     }
 }
 

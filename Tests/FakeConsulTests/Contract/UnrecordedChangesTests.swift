@@ -49,4 +49,17 @@ struct UnrecordedChangesTests {
         ] { expectEqual(text.contains(line), hasThem, "\(line)") }
         expectEqual(text.contains("consul_agent_tls_cert_expiry 0"), !hasThem)
     }
+
+    @Test(arguments: [("1.22", false), ("2.0", true)]) func rateLimitedCertificates_haveAGauge(
+        release: String, hasIt: Bool
+    ) throws {
+        let world = try world(release, #"{"telemetry":{"prometheus_retention_time":"1h","disable_hostname":true}}"#)
+        world.write("/v1/connect/ca/configuration", #"{"Provider":"consul","Config":{"CSRMaxPerSecond":0.1}}"#)
+        for service in ["a", "b"] {
+            _ = world.submit("GET", "/v1/agent/connect/ca/leaf/" + service)
+            world.advance(by: .seconds(1))
+        }
+        let text = world.send("GET", "/v1/agent/metrics?format=prometheus").text
+        expectEqual(text.contains("consul_leaf_certs_consecutive_rate_limit_errors 1\n"), hasIt)
+    }
 }

@@ -37,6 +37,26 @@ struct RuleLintTests {
         expect(finding.isEmpty ? found.isEmpty : found.hasPrefix(finding), "\(found)")
     }
 
+    @Test(arguments: [
+        ("consul_agent_tls_cert_expiry < 604800", "always fires: consul_agent_tls_cert_expiry is 0 on agents without"),
+        ("(consul_agent_tls_cert_expiry > 0) < 604800", ""),
+        ("consul_leader_replication_acl_tokens_status == 0", "always fires: consul_leader_replication_acl_tokens_st"),
+        (#"max(consul_leader_replication_acl_tokens_status{dc="dc2"}) == 0"#, ""),
+        ("consul_session_ttl_active < 1", "always fires: consul_session_ttl_active is 0 on agents that have never led"),
+        (#"consul_agent_tls_cert_expiry{instance="a:8500"} < 604800"#, ""),
+    ]) func gaugesThatSomeAgentsNeverSet(_ expression: String, _ finding: String) throws {
+        let found = try lint(expression, Scraping(hidesHostname: true))
+        expect(finding.isEmpty ? found.isEmpty : found.hasPrefix(finding), "\(found)")
+    }
+
+    @Test func gaugeOfRateLimitedCertificates_existsSinceConsul2() throws {
+        let expression = "consul_leaf_certs_consecutive_rate_limit_errors > 3"
+        var scraping = Scraping(hidesHostname: true)
+        expect(try lint(expression, scraping).contains("does not exist in Consul 1.22.0"))
+        scraping.release = .v2_0
+        expectEqual(try lint(expression, scraping), "")
+    }
+
     /// The alerts of the deployment guide, of which none can work.
     @Test func deploymentGuideAlerts_haveThreeFindings() throws {
         let rules = try RuleFile(parsing: Fixtures.rules("deployment-guide"), name: "guide.yml")

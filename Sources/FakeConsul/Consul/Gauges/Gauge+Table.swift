@@ -29,6 +29,13 @@ extension Gauge {
             "leaf-certs.cert_renewal_failure", "1 if the last renewal of a service's certificate failed",
             labels: leafLabels + ["reason"], from: .use
         ) { $0.leaves { leaf, _ in (leaf.failure, leaf.failure == nil ? 0 : 1) } },
+        .agent(
+            "leaf-certs.consecutive_rate_limit_errors", "Renewals in a row that hit the rate limit", from: .use
+        ) { source in
+            let limits = source.cluster.mesh.leaves(source.agent).compactMap(\.lastRateLimit)
+            guard let last = limits.max(by: { $0.time < $1.time }) else { return [] }
+            return .only(Double(last.consecutiveErrors), updated: last.time)
+        },
         .agent("leaf-certs.entries_count", "Leaf certificates that the agent holds", from: .use) { source in
             let count = source.cluster.mesh.leaves(source.agent).count + (source.agent.server == nil ? 0 : 1)
             return count == 0 ? [] : .only(count)

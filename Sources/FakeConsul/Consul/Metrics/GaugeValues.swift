@@ -115,4 +115,11 @@ struct LeafStatus {
     var triedAt: Instant?
     /// The reason why that attempt failed: `rate_limited` or `signing_error`. Nil if it succeeded.
     var failure: String?
+    /// The last attempt that the rate limit rejected. A later success doesn't clear it.
+    var lastRateLimit: RateLimit?
+
+    struct RateLimit {
+        let time: Instant
+        let consecutiveErrors: Int
+    }
 }

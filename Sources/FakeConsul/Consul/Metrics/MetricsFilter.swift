@@ -70,7 +70,8 @@ extension AgentConfiguration {
         let release = simulation.release
         return (raft.logStore.backend == "boltdb" ? ["raft.wal."] : [])
             + (release.has(.noDoubledMetrics) ? ["consul.members.", "consul.state."] : [])
-            + (release.has(.certificateMetrics) ? [] : ["leaf-certs.cert_", "leaf-certs.renewal_"])
+            + (release.has(.certificateMetrics)
+                ? [] : ["leaf-certs.cert_", "leaf-certs.consecutive_", "leaf-certs.renewal_"])
             + (release.has(.noRaftMetrics) ? ["memberlist.", "raft.", "serf."] : [])
     }
 }

@@ -17,6 +17,7 @@ final class LeafCertificates {
         fileprivate var forcedExpiry: Instant?
         fileprivate var rotationStart: Instant?
         fileprivate var rateLimitErrors = 0
+        fileprivate var lastRateLimit: LeafStatus.RateLimit?
         fileprivate var askedAt: Instant
         /// The time of the last request to the leader, and the label for its failure.
         fileprivate var attempt: (time: Instant, failure: String?)?
@@ -57,7 +58,7 @@ final class LeafCertificates {
         entries.sorted { $0.key < $1.key }.map { key, entry in
             LeafStatus(
                 service: key.text, notAfter: entry.certificate?.leaf.notAfter, triedAt: entry.attempt?.time,
-                failure: entry.attempt?.failure)
+                failure: entry.attempt?.failure, lastRateLimit: entry.lastRateLimit)
         }
     }
 
@@ -231,6 +232,9 @@ final class LeafCertificates {
         let isLimited = error == .signingRateLimited
         entries[key]?.attempt = (now, isLimited ? "rate_limited" : "signing_error")
         agent.metrics.count(isLimited ? .leafRateLimited : .leafRefused, isLimited ? [] : ["signing_error"], at: now)
+        if isLimited, let errors = entries[key]?.rateLimitErrors {
+            entries[key]?.lastRateLimit = LeafStatus.RateLimit(time: now, consecutiveErrors: errors + 1)
+        }
         guard isLimited, let entry = entries[key], entry.certificate != nil else {
             return finishRefresh(of: key, error: error)
         }

@@ -27,6 +27,39 @@ package struct LocatedDocument: Sendable {
         self.init(value: try parser.document(), places: parser.places)
     }
 
+    /// Reads a YAML document that is the text of one of this document's values, as in a Kubernetes ConfigMap.
+    ///
+    /// If the text is a literal block (`|`), the result has the positions in the outer file. Otherwise every position
+    /// is that of the value's key.
+    ///
+    /// - Parameter lines: the lines of the outer file.
+    package func embeddedYAML(_ text: String, at path: String, lines: [ArraySlice<UInt8>]) throws(Failure)
+        -> LocatedDocument
+    {
+        let key = locate(SettingError("", field: path))
+        let indentation = Self.indentation(ofBlock: text, in: lines.dropFirst(key.line))
+        let outerPosition = { (line: Int, column: Int) -> TextPosition in
+            guard let indentation else { return TextPosition(line: key.line, column: key.column) }
+            return TextPosition(line: key.line + line, column: indentation + column)
+        }
+        do throws(Failure) {
+            let inner = try LocatedDocument(parsingYAML: Array(text.utf8))
+            let places = inner.places.mapValues { outerPosition($0.line, $0.column) }
+            return LocatedDocument(value: inner.value, places: places)
+        } catch {
+            let place = outerPosition(error.line, error.column)
+            throw Failure(line: place.line, column: place.column, reason: error.reason)
+        }
+    }
+
+    /// Returns the indentation with which the lines contain the text's first non-empty line, or nil if they don't.
+    private static func indentation(ofBlock text: String, in lines: ArraySlice<ArraySlice<UInt8>>) -> Int? {
+        let inner = Array(text.utf8.drop { $0 == .newline }.prefix { $0 != .newline })
+        guard let outer = lines.first(where: { !$0.isEmpty }) else { return nil }
+        let indentation = outer.prefix { $0 == .space }.count
+        return outer.dropFirst(indentation).starts(with: inner) ? indentation : nil
+    }
+
     /// Finds the place that an error is about.
     package func locate(_ error: SettingError) -> Failure {
         var path = error.field[...]

@@ -8,6 +8,17 @@ extension LocatedDocument {
         let value = try parser.document()
         self.init(value: value, places: parser.places)
     }
+
+    /// Reads a YAML file with any number of documents. Empty ones are left out.
+    package static func documents(parsingYAML text: [UInt8]) throws(Failure) -> [LocatedDocument] {
+        var parser = YAMLParser(text)
+        var documents: [LocatedDocument] = []
+        repeat {
+            let value = try parser.nextDocument()
+            if value != .null { documents.append(LocatedDocument(value: value, places: parser.places)) }
+        } while !parser.cursor.isAtEnd
+        return documents
+    }
 }
 
 /// Reads blocks: mappings and lists, which are nested by indentation.
@@ -26,7 +37,16 @@ struct YAMLParser {
 
     init(_ text: [UInt8]) { cursor = YAMLCursor(text) }
 
+    /// Reads the only document of a file.
     mutating func document() throws(Failure) -> JSONValue {
+        let value = try nextDocument()
+        guard cursor.isAtEnd else { throw failure("a file can have only one document") }
+        return value
+    }
+
+    /// Reads up to the marker of the next document, or the end of the file. `places` then describes this document.
+    mutating func nextDocument() throws(Failure) -> JSONValue {
+        places = [:]
         try skipSpace()
         if cursor.isAtMarker {
             cursor.advance(by: 3)
@@ -38,8 +58,7 @@ struct YAMLParser {
             cursor.advance(by: 3)
             try skipSpace()
         }
-        if cursor.isAtMarker { throw failure("a file can have only one document") }
-        guard cursor.isAtEnd else { throw failure("unexpected \(cursor.found)") }
+        guard cursor.isAtEnd || cursor.isAtMarker else { throw failure("unexpected \(cursor.found)") }
         return value
     }
 
