@@ -17,6 +17,8 @@ struct CheckRunner: Sendable {
     var hasClient = false
     var lastOutput = ""
     var failedReads = 0
+    /// True if the last read of an alias check found its service on the other node.
+    var foundAliasedService = false
     /// The proxy's listener to probe instead of the service; nil if no proxy exposes the check.
     var proxyTarget: String?
 

@@ -210,6 +210,7 @@ extension LocalAgent {
         switch result {
         case .success(let node):
             runner.failedReads = 0
+            runner.foundAliasedService = node.hasService
             runners[run] = runner
             let alias = CheckAlias(node: runner.type.aliasNode, serviceID: runner.type.aliasService)
             let (status, output) = alias.evaluate(node.checks, serviceExists: node.hasService)

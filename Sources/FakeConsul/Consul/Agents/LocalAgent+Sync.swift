@@ -3,6 +3,9 @@
 extension LocalAgent {
     /// Syncs local changes for a request. `syncs.isDone` returns true for the ticket when the sync has ended.
     mutating func syncForRequest(at now: Instant) -> UInt64 {
+        // Consul's aliases react before the sync, while a removed service is still in the local state. So they pass,
+        // and notice the removal only at their next regular evaluation.
+        for id in state.takeRemovedAliasTargets() { evaluateAliases(of: id, at: now) }
         let ticket = syncs.appendForRequest()
         beginSync(at: now)
         return ticket

@@ -51,6 +51,21 @@ struct LocalState: Sendable {
     mutating func note(_ signal: Signal) { signals.append(signal) }
     mutating func takeSignals() -> [Signal] { signals.takeAll() }
 
+    /// Takes the pending notifications for aliases of removed services, and returns the IDs of those services.
+    mutating func takeRemovedAliasTargets() -> [String] {
+        var removed = SortedMap<Bool>()
+        var others: [Signal] = []
+        for signal in signals {
+            if case .aliasesNotified(let id) = signal, services[id]?.isDeleted == true {
+                removed[id] = true
+            } else {
+                others.append(signal)
+            }
+        }
+        signals = others
+        return removed.keys
+    }
+
     func service(_ id: String) -> NodeService? {
         guard let entry = services[id], !entry.isDeleted else { return nil }
         return entry.service

@@ -55,10 +55,14 @@ extension StateStore {
         guard catalog.node(named: session.node) != nil else { throw StateRefusal("Missing node registration") }
         for check in session.checkIDs {
             if check.isEmpty { throw StateRefusal("failed check lookup: \(StateRefusal.missingValue)") }
-            guard let status = catalog.check(check, onNode: session.node)?.value.status.name else {
+            guard let stored = catalog.check(check, onNode: session.node)?.value else {
                 throw StateRefusal("Missing check '\(check)' registration")
             }
-            if status == "critical" { throw StateRefusal("Check '\(check)' is in \(status) state") }
+            // A check that follows a session is critical until that session exists.
+            let followsSession = stored.type == "session" && release.has(.checksFollowSessions)
+            if stored.status == .critical && !followsSession {
+                throw StateRefusal("Check '\(check)' is in critical state")
+            }
         }
         var session = session
         session.createIndex = index

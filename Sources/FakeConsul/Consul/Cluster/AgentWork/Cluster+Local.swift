@@ -163,27 +163,42 @@ extension Cluster {
         }
     }
 
+    /// The longest wait of an alias check's blocking query. A service without checks doesn't wake that query, so the
+    /// alias notices its registration or removal only then.
+    private static let aliasMaxWait = Duration.seconds(60)
+
     /// Reads a node's checks for an alias check. Waits for a change if there is none since `minIndex`.
     func readAlias(_ run: CheckRun, node: String, as token: String, minIndex: UInt64, of agent: Agent) {
         let serviceID = agent.local.runners[run]?.type.aliasService ?? ""
-        read(from: agent, as: token, "alias \(run.checkID) \(run.number)", minIndex: minIndex) {
+        let purpose = "alias \(run.checkID) \(run.number)"
+        read(from: agent, as: token, purpose, minIndex: minIndex, maxWait: Self.aliasMaxWait) {
             (read) throws(ConsulError) in
-            let checks = read.store.catalog.nodeChecks(node, watch: &read.watch)
+            let catalog = read.store.catalog
+            let checks = catalog.nodeChecks(node, watch: &read.watch)
             let authorizer = try read.authorizer()
-            let service = read.store.catalog.service(serviceID, onNode: node)
-            let seesNode = authorizer.allows(.read, .node(node))
             let found = LocalAgent.AliasedNode(
                 checks: authorizer.visible(checks.value.map(\.value)).elements,
-                hasService: seesNode && service?.value.service.isVisible(to: authorizer) == true, index: checks.index)
+                hasService: Self.aliasFinds(serviceID, onNode: node, in: catalog, authorizer), index: checks.index)
             return (found, checks.index)
         } completed: { [unowned self] outcome in
             // The blocking query timed out without a change.
-            if minIndex > 0, case .success(let (_, index)) = outcome, index <= minIndex, agent.local.runners[run] != nil
+            if minIndex > 0, case .success(let (found, index)) = outcome, index <= minIndex,
+                agent.local.runners[run]?.foundAliasedService == found.hasService
             {
                 return readAlias(run, node: node, as: token, minIndex: minIndex, of: agent)
             }
             schedule(.fact(.readAlias(run, outcome.map { $0.0 })), to: agent)
         }
+    }
+
+    /// Returns true if an alias check considers its service to exist. If the node is missing, or the token may not read
+    /// it, Consul assumes that the service exists (`checkServiceExistsOnRemoteServer`).
+    private static func aliasFinds(_ id: String, onNode name: String, in catalog: Catalog, _ authorizer: Authorizer)
+        -> Bool
+    {
+        guard let node = catalog.node(nameOrID: name), authorizer.allows(.read, .node(node.name)) else { return true }
+        guard let service = catalog.service(id, onNode: node.name)?.value.service else { return false }
+        return service.id.hasSameBytes(as: id) && service.isVisible(to: authorizer)
     }
 
     /// Returns the central configuration for a new service instance, or nil if no server is available.

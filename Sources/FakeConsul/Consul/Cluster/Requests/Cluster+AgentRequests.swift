@@ -18,8 +18,8 @@ extension Cluster {
     /// - Parameter run: returns what the agent wants to know, and its index.
     func read<Value>(
         from agent: Agent, of datacenter: String? = nil, as token: String = "", _ purpose: String, minIndex: UInt64 = 0,
-        maxStale: Duration = .zero, consistency: ConsistencyMode = .stale, countsAsQuery: Bool? = nil,
-        _ run: @escaping (inout ReadView) throws(ConsulError) -> (Value, UInt64),
+        maxWait: Duration? = nil, maxStale: Duration = .zero, consistency: ConsistencyMode = .stale,
+        countsAsQuery: Bool? = nil, _ run: @escaping (inout ReadView) throws(ConsulError) -> (Value, UInt64),
         completed: @escaping Completion<(Value, UInt64)>
     ) {
         var options = QueryOptions()
@@ -27,7 +27,7 @@ extension Cluster {
         options.token = token
         options.consistency = consistency
         options.minIndex = minIndex
-        options.maxWait = agent.configuration.queries.maxTime
+        options.maxWait = maxWait ?? agent.configuration.queries.maxTime
         options.maxStale = maxStale
         var found: (Value, UInt64)?
         let read = Read(options: options, countsAsQuery: countsAsQuery) { (view) throws(ConsulError) in
