@@ -53,7 +53,7 @@ final class MemberReconciliation: LeaderDuty {
     /// Deregisters a node that is no longer a member. Its Serf check shows that it was one before.
     private func deregisterReaped(_ node: String) {
         guard !node.equalsIgnoringASCIICase(leader.identity.nodeName),
-            leader.store.catalog.check(HealthCheck.serfHealthID, onNode: node) != nil
+            leader.store.catalog.serfCheck(onNode: node) != nil
         else { return }
         leader.propose(.deregister(DeregisterCommand(node: node)))
     }
@@ -93,7 +93,9 @@ final class MemberReconciliation: LeaderDuty {
 
     /// Removes a member that has left or was reaped. A leader does not remove itself; the next leader does.
     private func deregister(_ member: AgentIdentity, reason: String) {
-        guard member.nodeID != leader.identity.nodeID else { return }
+        guard member.nodeID != leader.identity.nodeID, !member.nodeName.isSameName(as: leader.identity.nodeName) else {
+            return
+        }
         if member.isServer { autopilot.remove(ServerID(member.nodeID)) }
         guard leader.store.catalog.node(named: member.nodeName) != nil else { return }
         let values: KeyValuePairs = ["member": member.nodeName, "partition": "default", "reason": reason]
@@ -129,7 +131,7 @@ extension RegisterCommand {
     }
 
     private static func serfHealth(of member: AgentIdentity, in store: StateStore) -> HealthStatus? {
-        store.catalog.check(HealthCheck.serfHealthID, onNode: member.nodeName)?.value.status
+        store.catalog.serfCheck(onNode: member.nodeName)?.status
     }
 
     private static func serfCheck(of member: AgentIdentity, _ status: HealthStatus, _ output: String) -> HealthCheck {
@@ -152,6 +154,14 @@ extension RegisterCommand {
         if let port = member.grpcTLSPort { meta["grpc_tls_port"] = String(port) }
         service.meta = meta
         return service
+    }
+}
+
+extension Catalog {
+    /// Returns the check that the leader maintains for a member. Unlike other lookups, this one needs the exact ID.
+    fileprivate func serfCheck(onNode node: String) -> HealthCheck? {
+        guard let check = check(HealthCheck.serfHealthID, onNode: node)?.value else { return nil }
+        return check.id.hasSameBytes(as: HealthCheck.serfHealthID) ? check : nil
     }
 }
 

@@ -62,12 +62,15 @@ enum AgentMembersEndpoint: Endpoint {
             if wan && agent.server == nil {
                 throw .internal("Must be a server to force-leave a node from the WAN cluster")
             }
-            guard let member = cluster.member(named: name, seenBy: agent, wan: wan) else {
+            let targets = cluster.forceLeaveTargets(named: name, seenBy: agent, onlyWAN: wan)
+            guard !targets.isEmpty else {
                 // For the WAN pool, Consul's message lacks the name.
                 throw .internal("agent: No node found with name '\(wan ? "" : name)'")
             }
-            cluster.forceLeave(member, by: agent, prune: prune, onlyWAN: wan)
-            guard member !== agent else { return done(.success(.empty)) }
+            // Consul accepts a name in any case, but Serf removes only the member with exactly that name.
+            let exact = targets.first(where: \.isExact)
+            if let exact { cluster.forceLeave(exact.member, by: agent, prune: prune, onlyWAN: exact.isInWAN) }
+            guard (exact ?? targets[0]).member !== agent else { return done(.success(.empty)) }
             cluster.later(cluster.forceLeaveTime, at: agent) { done(.success(.empty)) }
         }
     }

@@ -44,6 +44,12 @@ struct MemberReconciliationTests {
         leader.store.catalog.check(HealthCheck.serfHealthID, onNode: node)?.value.status
     }
 
+    @Test func memberWithTheLeadersNameInAnotherCase_doesNotDeregisterTheLeader() {
+        leader.begin(duty)
+        duty.memberChanged(member(leader.identity.nodeName.uppercased()), to: .left)
+        expectEqual(health(leader.identity.nodeName), .passing)
+    }
+
     @Test func member_isRegistered_thenCritical_thenGone() {
         leader.begin(duty)
         let client = member("c1")

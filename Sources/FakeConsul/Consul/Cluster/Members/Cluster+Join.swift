@@ -98,17 +98,34 @@ extension Cluster {
         gossip(of: agent, wan: true) { $0.forcedToLeave(subject.number, by: agent.number, prune: prune, at: $1) }
     }
 
-    func member(named name: String, seenBy agent: Agent, wan: Bool) -> Agent? {
-        agents.first { subject in
-            let known =
-                wan
-                ? subject.wanMember.name.hasSameBytes(as: name)
-                    && gossip.wan.status(of: subject.number, seenBy: agent.number) != .none
-                : subject.identity.nodeName.hasSameBytes(as: name)
-                    && subject.identity.datacenter == agent.identity.datacenter
-                    && memberStatus(of: subject, seenBy: agent) != .none
-            return known
+    /// A member whose name matches that of a `force-leave` request, ignoring case.
+    struct ForceLeaveTarget {
+        let member: Agent
+        let isInWAN: Bool
+        /// True if the case matches, too.
+        let isExact: Bool
+    }
+
+    /// Returns the matching members, those of the LAN pool first. A server always searches the WAN pool as well, where
+    /// names end with the datacenter (`RemoveFailedNode`).
+    func forceLeaveTargets(named name: String, seenBy agent: Agent, onlyWAN: Bool) -> [ForceLeaveTarget] {
+        var targets: [ForceLeaveTarget] = []
+        for member in agents where !onlyWAN && member.identity.nodeName.isSameName(as: name) {
+            guard member.identity.datacenter == agent.identity.datacenter,
+                memberStatus(of: member, seenBy: agent) != .none
+            else { continue }
+            let isExact = member.identity.nodeName.hasSameBytes(as: name)
+            targets.append(ForceLeaveTarget(member: member, isInWAN: false, isExact: isExact))
         }
+        guard agent.identity.isServer else { return targets }
+        let suffix = "." + agent.identity.datacenter
+        let wanName = onlyWAN || name.hasSuffix(suffix) ? name : name + suffix
+        for member in agents where member.identity.isServer && member.wanMember.name.isSameName(as: wanName) {
+            guard gossip.wan.status(of: member.number, seenBy: agent.number) != .none else { continue }
+            let isExact = member.wanMember.name.hasSameBytes(as: wanName)
+            targets.append(ForceLeaveTarget(member: member, isInWAN: true, isExact: isExact))
+        }
+        return targets
     }
 
     var forceLeaveTime: Duration { random.gossip.duration(in: .milliseconds(1_000)..<(.milliseconds(1_300))) }
