@@ -23,19 +23,20 @@ package enum Change: Int, CaseIterable, Sendable {
         shortWriteTimeout, readTimeouts, temporaryRedirects
     // Access control
     case templatedPolicies, bindingsToPolicies, filterAfterACL, anonymousUntold, ruleKeysOnce, tokenNames,
-        claimsInNames, joseErrors
+        claimsInNames, joseErrors, tokensByService, tokensByTemplatedService
     // DNS
-    case unknownAddresses, malformedAddresses, virtualAddresses
+    case unknownAddresses, malformedAddresses, virtualAddresses, dnsIgnoresTags, sharedSRVTargets
     // Configuration entries
     case noUDP, fileCertificates, routeFilters, routesIgnoreCase, clusterValidation, requestNormalization, keySetSNI,
-        headerSizes, zeroWeights, gatewaySDS, gatewayLimits, gatewayFailures, rateLimitKind
+        headerSizes, zeroWeights, gatewaySDS, gatewayLimits, gatewayFailures, rateLimitKind, lateProtocolIn116,
+        lateProtocolIn117
     // Metrics, operators and commands
     case askBeforeElection, agentAddress, hostInGauges, noDoubledMetrics, newMetrics, writeAheadLog, expiryLabels,
         certificateMetrics, escapedMetrics, noRaftMetrics, utilization, rpcMethods, transferLeaderByID,
         resourceCommands, peerExportsCommand, snapshotDecoding, addressChecks, requiredFlagText, configAdvice,
         localhost, profilerTimeout, iamEndpoint
     // After 2.0.0, from release notes
-    case agentBodyLimit, deregisterWithoutPeer, bodyLimit, checkFollowsPolicy
+    case agentBodyLimit, deregisterWithoutPeer, idleStreamsClosed, bodyLimit, checkFollowsPolicy
 
     /// The effect on programs that work with the release before, the most harmful first.
     package enum Effect: String, CaseIterable, Sendable {

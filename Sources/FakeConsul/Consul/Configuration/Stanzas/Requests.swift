@@ -82,7 +82,7 @@ extension AgentConfiguration {
             .int("http_max_conns_per_client", \.httpMaxConnectionsPerClient),
             .uint("http_max_request_body_size", \.httpMaxRequestBodySize).since(.bodyLimit),
             .duration("https_handshake_timeout", \.httpsHandshakeTimeout),
-            .duration("rpc_handshake_timeout", \.rpcHandshakeTimeout, .noSockets),
+            .duration("rpc_handshake_timeout", \.rpcHandshakeTimeout),
             .duration("rpc_client_timeout", \.rpcClientTimeout), .rate("rpc_rate", \.rpcRate),
             .int("rpc_max_burst", \.rpcMaxBurst),
             .int("rpc_max_conns_per_client", \.rpcMaxConnectionsPerClient, .noSockets),

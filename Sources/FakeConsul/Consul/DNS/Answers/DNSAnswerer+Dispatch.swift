@@ -34,7 +34,7 @@ extension DNSAnswerer {
         default:
             var lookup = DNSServiceLookup(
                 service: "", datacenter: place.peer.isEmpty ? datacenter : "", peer: place.peer)
-            (lookup.service, lookup.tag) = Self.serviceAndTag(parts)
+            (lookup.service, lookup.tag) = serviceAndTag(parts)
             try service(lookup, port: place.port, asked, into: &reply, depth: depth)
         }
     }
@@ -54,12 +54,13 @@ extension DNSAnswerer {
     }
 
     /// Parses `_name._tag`, where `tcp` stands for no tag, or `tag.name`, where the tag may contain dots.
-    private static func serviceAndTag(_ parts: [String]) -> (service: String, tag: String) {
+    private func serviceAndTag(_ parts: [String]) -> (service: String, tag: String) {
         if parts.count == 2, parts[0].hasPrefix("_"), parts[1].hasPrefix("_") {
             let tag = String(parts[1].dropFirst())
             return (String(parts[0].dropFirst()), tag == "tcp" ? "" : tag)
         }
-        return (parts[parts.count - 1], parts.dropLast().joined(separator: "."))
+        let tag = settings.ignoresTags ? "" : parts.dropLast().joined(separator: ".")
+        return (parts[parts.count - 1], tag)
     }
 
     /// Returns a name in lower case without its zone. Like `trimDomain`, tries the longer zone first.

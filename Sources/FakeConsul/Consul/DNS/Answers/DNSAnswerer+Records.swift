@@ -48,6 +48,12 @@ extension DNSAnswerer {
             return records(of: nodeAddress, isNodes: isOwn, instance, subject, asked)
         }
         if let address = IPAddress(serviceText) {
+            if settings.sharesSRVTargets && asked.type == .srv && subject.peer.isEmpty {
+                let target = DNSName("\(instance.service.name).service.\(subject.datacenter).\(asked.domain)")
+                return Made(
+                    answers: [serviceRecord(to: target, instance, subject, asked)],
+                    additionals: [DNSRecord(target, address: address, ttl: subject.ttl)])
+            }
             return records(of: address, isNodes: false, instance, subject, asked)
         }
         // If a service's address is its own DNS name, a CNAME would refer to itself.

@@ -13,6 +13,8 @@ struct DNSSettings: Sendable {
     let translatesWANAddresses: Bool
     let dns: AgentConfiguration.DNS
     let release: ConsulRelease
+    /// The two regressions of the DNS server that Consul 1.19.0 uses unless `experiments` has `v1dns`.
+    let ignoresTags, sharesSRVTargets: Bool
     let domainQueryMetric, reverseQueryMetric: MetricsKey
     private let strictTTLs: [String: UInt32]
     /// Sorted by length, the longest prefix first.
@@ -21,6 +23,9 @@ struct DNSSettings: Sendable {
     init(_ configuration: AgentConfiguration, nodeName: String, datacenter: String) {
         dns = configuration.dns
         release = configuration.simulation.release
+        let usesOldServer = configuration.identity.experiments.contains("v1dns")
+        ignoresTags = release.has(.dnsIgnoresTags) && !usesOldServer
+        sharesSRVTargets = release.has(.sharedSRVTargets) && !usesOldServer
         self.nodeName = nodeName
         self.datacenter = datacenter
         domain = Self.domain(dns.domain)

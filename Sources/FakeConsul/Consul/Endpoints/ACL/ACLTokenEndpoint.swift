@@ -16,7 +16,7 @@ enum ACLTokenEndpoint: Endpoint {
         filter.policy = call.query["policy"] ?? ""
         filter.role = call.query["role"] ?? ""
         filter.authMethod = call.query["authmethod"] ?? ""
-        filter.serviceName = call.query["servicename"] ?? ""
+        if call.release.has(.tokensByService) { filter.serviceName = call.query["servicename"] ?? "" }
         let datacenter = call.tokenDatacenter(options.datacenter)
         // If the primary datacenter answers for this one, its local tokens are left out.
         filter.isGlobalOnly = !call.keepsLocalTokens && options.datacenter != datacenter
@@ -24,7 +24,7 @@ enum ACLTokenEndpoint: Endpoint {
             view.watch.insert(.table(.aclTokens))
             let authorizer = try view.initialAuthorizer()
             let now = view.now
-            let tokens = try view.store.acl.tokens(filter).filter { !$0.isExpired(at: now) }
+            let tokens = try view.store.acl.tokens(filter, view.store.release).filter { !$0.isExpired(at: now) }
             return .json(tokens.map { $0.shown(to: authorizer) }, index: view.store.acl.tokens.index)
         }
     }

@@ -78,10 +78,13 @@ struct ACLTables: ACLSource, BinaryRecord {
     /// Returns the matching tokens, sorted by secret.
     ///
     /// - Throws: Consul's error for more than one filter, or for an invalid ID.
-    func tokens(_ filter: TokenFilter) throws(ConsulError) -> [ACLToken] {
+    func tokens(_ filter: TokenFilter, _ release: ConsulRelease) throws(ConsulError) -> [ACLToken] {
+        var filter = filter
+        if !release.has(.tokensByService) { filter.serviceName = "" }
         let asked = [filter.policy, filter.role, filter.authMethod, filter.serviceName].filter { !$0.isEmpty }
         guard asked.count <= 1 else {
-            throw .internal("can only filter by one of policy, role, serviceName, or methodName at a time")
+            let others = release.has(.tokensByService) ? "policy, role, serviceName" : "policy, role"
+            throw .internal("can only filter by one of \(others), or methodName at a time")
         }
         var found = tokens.all
         if !filter.policy.isEmpty {
@@ -98,9 +101,17 @@ struct ACLTables: ACLSource, BinaryRecord {
         }
         if !filter.serviceName.isEmpty {
             let service = KVKey.folded(filter.serviceName)
-            found = found.filter { $0.serviceIdentities.contains { KVKey.folded($0.serviceName) == service } }
+            found = found.filter { Self.serviceNames(of: $0, release).contains { KVKey.folded($0) == service } }
         }
         return found.filter { !filter.isGlobalOnly || !$0.isLocal }.map(named)
+    }
+
+    /// Returns the names under which `?servicename=` finds a token.
+    private static func serviceNames(of token: ACLToken, _ release: ConsulRelease) -> [String] {
+        let identities = token.serviceIdentities.map(\.serviceName)
+        guard release.has(.tokensByTemplatedService) else { return identities }
+        let templated = token.templatedPolicies.filter { $0.templateName == ACLTemplate.service.name }
+        return identities + templated.compactMap { $0.variables?.name }
     }
 
     /// Returns the roles, sorted by name. If a policy ID is given, returns only the roles with that policy.

@@ -106,7 +106,9 @@ extension StateStore {
         guard !entry.name.isEmpty else {
             throw StateRefusal("failed inserting config entry: object missing primary index")
         }
-        if entry.kind == .proxyDefaults { try entry.noteProtocol() }
+        if entry.kind == .proxyDefaults {
+            do { try entry.computeProtocol() } catch { throw StateRefusal(error.message) }
+        }
         try linkGateways(of: entry, over: existing, index: index)
         if entry.hasVirtualIP { try assignVirtualIP(to: entry.name, index: index) }
         configEntries.insert(entry, index: index)
@@ -135,14 +137,6 @@ extension ConfigEntry {
         guard !name.isEmpty else { return false }
         if kind == .serviceIntentions { return !name.utf8.contains(UInt8(ascii: "*")) }
         return kind.isPartOfDiscoveryChain || kind == .serviceDefaults
-    }
-
-    /// Reads the protocol out of the opaque configuration of `proxy-defaults` (`addProtocol`).
-    fileprivate mutating func noteProtocol() throws(StateRefusal) {
-        do {
-            let read = try LooseObjectReader.read(body.opaque("Config") ?? .null) { $0.string("protocol") }
-            body.set("Protocol", read.value)
-        } catch { throw StateRefusal(error.message) }
     }
 
     // MARK: Permissions (`CanRead` and `CanWrite` of each kind)

@@ -63,6 +63,13 @@ final class RPCConnection {
     /// The event at which a failed keep-alive closes the connection. Set while nothing gets through.
     var keepAlive: EventID?
     var silentSince: Instant?
+    /// The times at which the pooled streams became idle, the latest last. Kept only if the server closes idle streams.
+    private var idleStreams: [Instant] = []
+
+    /// The number of idle streams that a server's pool keeps. Those of client agents keep half as many.
+    private static let maxIdleStreams = 64
+    /// The time after which a server's pool closes an unused connection. Client agents wait 7 seconds longer.
+    private static let maxIdleTime = Duration.seconds(120)
 
     init(from source: Agent, to target: Agent) {
         self.source = source
@@ -72,6 +79,32 @@ final class RPCConnection {
     }
 
     var ends: LinkEnds { LinkEnds(source: source.machine, target: target.machine) }
+
+    /// The time after which the server closes an idle stream; nil if it never does.
+    private var streamTimeout: Duration? {
+        guard target.identity.release.has(.idleStreamsClosed) else { return nil }
+        let timeout = target.configuration.limits.rpcHandshakeTimeout
+        return timeout > .zero ? timeout : nil
+    }
+
+    /// Puts the stream of a successful call back into the pool.
+    func returnStream(at now: Instant) {
+        guard streamTimeout != nil else { return }
+        let limit = source.identity.isServer ? Self.maxIdleStreams : Self.maxIdleStreams / 2
+        if idleStreams.count < limit { idleStreams.append(now) }
+    }
+
+    /// Takes the most recently used stream for a call, or opens a new one. Returns false if the server has closed that
+    /// stream. The pool then drops all its streams, so the next call succeeds.
+    func takeStream(at now: Instant) -> Bool {
+        guard let idleSince = idleStreams.popLast(), let streamTimeout, now - idleSince > streamTimeout else {
+            return true
+        }
+        idleStreams = []
+        let poolTimeout = source.identity.isServer ? Self.maxIdleTime : Self.maxIdleTime + .seconds(7)
+        let isReplaced = calls.count == 1 && now - idleSince > poolTimeout
+        return isReplaced
+    }
 }
 
 extension ConsulError {

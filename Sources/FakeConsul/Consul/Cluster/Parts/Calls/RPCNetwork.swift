@@ -100,6 +100,13 @@ final class RPCNetwork {
     // MARK: Calls
 
     private func begin(_ call: RPCCall, on connection: RPCConnection) {
+        if call.transport == .rpc, !connection.takeStream(at: now) {
+            end(call, on: connection)
+            machines.later(.zero, at: connection.source) {
+                call.complete(.failure(.internal("rpc error making call: EOF")))
+            }
+            return
+        }
         if call.timeout > .zero {
             let expired = ifOpen(connection) { [unowned self] in
                 // A caller that was frozen may get the answer and the timeout at the same moment.
@@ -160,6 +167,7 @@ final class RPCNetwork {
         let returned = ifOpen(connection) { [unowned self] in
             guard case .outcome = call.stage else { return }
             end(call, on: connection)
+            if call.transport == .rpc, case .success = outcome { connection.returnStream(at: now) }
             call.complete(outcome.mapError(\.withHopPrefix))
         }
         machines.send(to: source, after: machines.travelTime(from: target, to: source), returned)

@@ -129,6 +129,9 @@ extension ConfigEntry {
         case .proxyDefaults:
             try requireGlobalName()
             body.set("Name", Self.globalName)
+            // These releases read the protocol only after they have checked the entry against the others.
+            let readsProtocolLate = release.has(.lateProtocolIn116) || release.has(.lateProtocolIn117)
+            if !readsProtocolLate { try computeProtocol() }
         case .serviceRouter: normalizeRouter()
         case .serviceSplitter:
             body.change("Splits") { $0["Weight"] = .float(Self.normalizedWeight($0.float("Weight"))) }
@@ -148,6 +151,12 @@ extension ConfigEntry {
             break
         }
         hash = body.structureHash(release).value
+    }
+
+    /// Reads the protocol out of the opaque configuration of `proxy-defaults` (`ComputeProtocol`).
+    mutating func computeProtocol() throws(FormatError) {
+        let read = try LooseObjectReader.read(body.opaque("Config") ?? .null) { $0.string("protocol") }
+        body.set("Protocol", read.value)
     }
 
     /// The only valid name of `proxy-defaults`.
