@@ -43,7 +43,9 @@ struct ConfigEndpointTests {
     }
 
     /// The route's status cannot be written any more after the last entry. The leader must not try without end.
-    @Test func refusedStatusOfARoute_isNotWrittenAgain() {
+    /// Only releases that read the protocol of `proxy-defaults` after their checks accept that entry.
+    @Test func refusedStatusOfARoute_isNotWrittenAgain() throws {
+        let world = try TestWorld(flags: ["-dev", "-sim-consul-version=1.16.4"])
         let entries = [
             #"{"Kind":"service-resolver","Name":"web","Redirect":{"Service":"db"}}"#,
             #"{"Kind":"service-defaults","Name":"web"}"#,
@@ -51,7 +53,7 @@ struct ConfigEndpointTests {
             #"{"Kind":"http-route","Name":"r","Rules":[{"Services":[{"Name":"web"}]}]}"#,
             #"{"Kind":"proxy-defaults","Name":"global","Config":{"protocol":"grpc"}}"#,
         ]
-        for entry in entries { expectEqual(put(entry), "true", entry) }
+        for entry in entries { world.write("/v1/config", entry) }
         expect(world.text("PUT", "/v1/kv/after", "x").text.hasPrefix("true"))
     }
 
