@@ -56,13 +56,17 @@ struct PausedClockTests {
         return ["/v1/agent/leave", "/v1/agent/token/"].contains(where: row.path.hasPrefix)
     }
 
-    /// The client agent may still ask the dead server first, and retries after a pause.
-    @Test(arguments: 1...4 as ClosedRange<UInt64>) func retry_needsNoAdvance_onceThereIsALeader(seed: UInt64) throws {
-        let world = try TestWorld(servers: 3, clients: 1, seed: seed)
-        let first = try require(world["c1"].askedServer)
-        try world.inject(.crash(.named(world.cluster.agents[first].name)))
-        world.advance(by: .seconds(4))
-        expectEqual(Self.send("GET", "/v1/kv/a", "", at: world["c1"].number, in: world)?.status.code, 404)
+    /// The old leader responds before the election is over, so it holds the next write and retries it.
+    @Test func write_needsNoAdvance_afterALeadershipTransfer() throws {
+        let world = try TestWorld(servers: 3)
+        let leader = try require(world.cluster.agents.first(where: \.isLeader)).number
+        expectEqual(Self.send("POST", "/v1/operator/raft/transfer-leader", "", at: leader, in: world)?.status.code, 200)
+        expectEqual(Self.send("PUT", "/v1/kv/a", "", at: leader, in: world)?.status.code, 200)
+    }
+
+    @Test(arguments: ["", "?prune"]) func forceLeave_ofAMember_needsNoAdvance(query: String) throws {
+        let world = try TestWorld(servers: 3, clients: 1)
+        expectEqual(Self.send("PUT", "/v1/agent/force-leave/c1" + query, "", at: 0, in: world)?.status.code, 200)
     }
 
     @Test func request_waitsForTime_whileThereIsNoLeader() throws {
