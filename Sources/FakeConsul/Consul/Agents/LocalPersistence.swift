@@ -78,7 +78,7 @@ extension LocalAgent {
     }
 
     private func path(_ folder: LocalFile.Folder, _ name: String) -> String {
-        (settings.persists ? settings.dataDirectory + "/" : "") + folder.rawValue + "/" + name
+        (settings.dataDirectory.isEmpty ? "" : settings.dataDirectory + "/") + folder.rawValue + "/" + name
     }
 
     /// Decodes a file. Logs an error if this fails, or if `fields` returns nil.

@@ -7,9 +7,13 @@ struct LocalSettings: Sendable {
     /// The ports for sidecars that are registered without one. They start at 0 if the agent assigns none.
     var sidecarPorts = 21000...21255
     var exposedPorts = 21500...21755
-    /// The folder for saved registrations; empty if they are not saved (`-dev`).
+    /// The folder for saved registrations; empty without one (`-dev`).
     var dataDirectory = ""
-    var persists: Bool { !dataDirectory.isEmpty }
+    /// True for the agents of a simulated cluster. They stand for deployed agents, so they keep their files in memory
+    /// if they have no data directory.
+    var isInSimulatedCluster = false
+    /// True if registrations from the API survive a reload.
+    var persists: Bool { !dataDirectory.isEmpty || isInSimulatedCluster }
     /// True if proxies take settings from configuration entries (`enable_central_service_config`).
     var takesCentralConfig = true
 }
@@ -23,6 +27,7 @@ extension LocalSettings {
         exposedPorts = configuration.ports.expose
         takesCentralConfig = configuration.agent.enableCentralServiceConfig
         dataDirectory = configuration.isDevMode ? "" : configuration.identity.dataDirectory
+        isInSimulatedCluster = configuration.simulation.isCluster
     }
 }
 
