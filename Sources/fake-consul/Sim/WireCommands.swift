@@ -45,9 +45,7 @@ extension Subcommand {
         }
     }
 
-    private static func failure(_ value: JSONValue) -> String {
-        "\(value.text("row")) \(value.text("name")): \(value.text("summary"))"
-    }
+    private static func failure(_ value: JSONValue) -> String { "\(value.text("name")): \(value.text("summary"))" }
 
     private static let filters = ["method", "path", "agent", "status", "rule", "limit"]
     private static let expectations = ["at-least", "at-most", "exactly", "at-most-per-second", "no-index-older-than"]
