@@ -17,6 +17,8 @@ package final class AgentProcess {
     var lastHandler: UInt64 = 0
     private(set) lazy var handlers = ExternalTasks(loop: loop, tls: host.probeTLS)
     private(set) var exitStatus: Int32 = 0
+    /// True once a signal has made the agent leave its cluster.
+    private var isLeaving = false
     let log: ProcessLog
     var notifier = ServiceNotifier(socket: Environment["NOTIFY_SOCKET"])
     var isReady = false
@@ -184,21 +186,34 @@ package final class AgentProcess {
         if signal == SIGUSR1 || signal == SIGUSR2 { return signal == SIGUSR1 ? printMetrics() : () }
         say(.info, "Caught", ["signal": Self.name(of: signal)])
         if signal == SIGHUP { return _ = reloadConfiguration() }
+        if isLeaving {
+            say(.info, "Caught second signal, Exiting", ["signal": Self.name(of: signal)])
+            return shutDown(status: 1)
+        }
         let leave = configuration.leave
         let isGraceful = signal == SIGINT ? !leave.skipOnInterrupt : leave.onTerminate
         say(.info, isGraceful ? "Gracefully shutting down agent..." : "Graceful shutdown disabled. Exiting")
-        // Consul's `gracefulTimeout`.
         if isGraceful, host.leaveCluster() {
-            loop.schedule(after: .seconds(15)) { [weak self] in self?.end(with: 1) }
-            return
-        }
-        if !isGraceful, host.terminateInCluster() {
-            loop.schedule(after: .milliseconds(500)) { [weak self] in self?.end(with: 1) }
+            isLeaving = true
+            loop.schedule(after: Cluster.gracefulTimeout) { [weak self] in
+                self?.say(.info, "Timeout on graceful leave. Exiting")
+                self?.shutDown(status: 1)
+            }
             return
         }
         // Without other processes, there is nobody to tell about the leave.
         if isGraceful { say(.info, "Graceful exit completed") }
-        end(with: isGraceful ? 0 : 1)
+        shutDown(status: isGraceful ? 0 : 1)
+    }
+
+    /// Responds to the waiting requests, and ends the process.
+    private func shutDown(status: Int32) {
+        if host.terminateInCluster() {
+            loop.schedule(after: .milliseconds(500)) { [weak self] in self?.end(with: status) }
+            return
+        }
+        host.shutDownOwnAgents()
+        end(with: status)
     }
 
     private func printMetrics() {

@@ -11,18 +11,42 @@ extension Cluster {
         rpc.processEnded(agent)
         effects.append(.refuseConnections(agent: agent.number))
         topologyChanged(at: agent)
+        agent.onExit.take()?()
     }
 
-    /// Ends an agent's process like SIGTERM without a leave. `proceed` is called just before.
+    /// Stops an agent as SIGTERM does: with a leave if `leave_on_terminate` is set. An agent that is already leaving
+    /// continues.
+    func stopGracefully(_ agent: Agent) {
+        guard agent.configuration.leave.onTerminate else {
+            if !agent.hasBegunLeave { terminate(agent) }
+            return
+        }
+        if !agent.hasBegunLeave { leave(agent) }
+        later(Self.gracefulTimeout, at: agent) { [unowned self] in terminate(agent) }
+    }
+
+    /// The time after a signal at which Consul exits even though its leave is not complete.
+    static let gracefulTimeout = Duration.seconds(15)
+
+    /// Shuts an agent down without a leave. Waiting requests get their responses, then the process exits. `proceed` is
+    /// called just before that.
     func terminate(_ agent: Agent, then proceed: @escaping () -> Void = {}) {
         guard links[agent.machine] == .running else { return crash(agent) }
-        agent.isTerminating = true
-        endQueries(of: agent)
-        // The answers need some time to leave.
-        later(.milliseconds(2), at: agent) { [unowned self] in
+        shutDown(agent)
+        // Responses to other agents need some time to leave.
+        later(agents.count == 1 ? .zero : .milliseconds(2), at: agent) { [unowned self] in
+            // Some requests may have arrived meanwhile. A leader's uncommitted writes fail when its Raft node stops.
+            endRequests(of: agent)
+            if agent.isLeader { tell(agent) { $0.stepDown() } }
             proceed()
             crash(agent)
         }
+    }
+
+    /// Makes an agent respond to its waiting requests, and forward no more. Its process must end next.
+    func shutDown(_ agent: Agent) {
+        agent.isTerminating = true
+        endRequests(of: agent)
     }
 
     /// Starts a new process for an agent whose old one has ended.
@@ -131,16 +155,12 @@ extension Cluster {
     private static let spreading = Duration.seconds(3)
     /// The maximum time that a server waits to be removed from its Raft group.
     private static let removalGrace = Duration.seconds(5)
-    /// The time that a process keeps running after its client has the answer.
-    private static let exitDelay: Range<Duration> = .milliseconds(20)..<(.milliseconds(400))
 
     /// Makes an agent leave gracefully. `proceed` is called when it has left, shortly before its process ends.
     func leave(_ agent: Agent, then proceed: @escaping () -> Void = {}) {
         log(.info, AgentLog.Line("agent.\(agent.kind)", "\(agent.kind) starting leave"), of: agent)
-        let done = { [unowned self] in
-            proceed()
-            later(random.gossip.duration(in: Self.exitDelay), at: agent) { [unowned self] in crash(agent) }
-        }
+        agent.hasBegunLeave = true
+        let done = { [unowned self] in terminate(agent, then: proceed) }
         guard hasPeers(agent) else { return leaveWithoutPeers(agent, then: done) }
         guard let server = agent.server else {
             leavePool(agent, wan: false)

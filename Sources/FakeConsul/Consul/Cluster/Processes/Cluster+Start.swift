@@ -162,8 +162,8 @@ extension Cluster {
 }
 
 extension LocalAgent {
-    /// Replaces all services and checks with those from the configuration and the data directory. Without a data
-    /// directory, registrations from the API are lost. A check that still exists keeps its state.
+    /// Replaces all services and checks with those from the configuration and the data directory. A lone `-dev`
+    /// agent loses the registrations from the API. A check that still exists keeps its state.
     mutating func reload(_ configuration: AgentConfiguration, _ files: LocalFiles, node: Node, at now: Instant) {
         settings = LocalSettings(configuration)
         state.checkSettings = settings.checks

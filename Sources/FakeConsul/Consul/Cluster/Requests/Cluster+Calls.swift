@@ -55,18 +55,6 @@ extension Cluster {
         return .internal("unknown \(method)service hashicorp.consul.internal.configentry.ConfigEntryService")
     }
 
-    /// Ends the blocking queries of a server that shuts down: those that it answers with their unchanged data, and
-    /// those that it has forwarded with an error.
-    func endQueries(of agent: Agent) {
-        abandonQueries(on: agent)()
-        for query in parked.all where query.question.agent == agent.number && query.question.server >= 0 {
-            for caller in query.members.map(\.replyTarget.caller) where caller.isClient && requests.arrived(caller.id) {
-                leaveParked(caller.id)
-                respond(with: .internal("rpc error making call: EOF"), to: caller)
-            }
-        }
-    }
-
     func accepted(_ id: RequestID, at agent: Agent) {
         requests.accept(id)
         note(.asked(agent: agent.number))
@@ -87,7 +75,7 @@ extension Cluster {
     }
 
     /// Removes a caller from its parked query. Returns false if it waits in none.
-    @discardableResult private func leaveParked(_ id: RequestID) -> Bool {
+    @discardableResult func leaveParked(_ id: RequestID) -> Bool {
         guard let query = parked.query(of: id) else { return false }
         cancelDeadline(of: id, in: query)
         parked.leave(query, member: id)

@@ -41,6 +41,7 @@ extension Cluster {
     func forwardRequest(_ request: ForwardedRequest) {
         guard request.isCurrent else { return }
         let agent = request.agent
+        if agent.isTerminating { return failAtShutdown(request, .connectionPoolClosed) }
         guard let server = agent.server else { return askServer(request) }
         if let datacenter = request.operation.datacenter, datacenter != agent.identity.datacenter {
             return askDatacenter(datacenter, request)
@@ -128,6 +129,8 @@ extension Cluster {
     /// Handles a failed attempt. The request is retried later, or it fails with the error.
     private func failed(_ request: ForwardedRequest, _ error: ConsulError, at server: Agent? = nil) {
         if let known = cachedReply(to: request) { return finish(.success(known), for: request.replyTarget) }
+        if request.agent.isTerminating { return failAtShutdown(request, error) }
+        request.lastError = error
         if hold(request, after: error) { return }
         if request.agent.server == nil {
             request.agent.metrics.count(.clientRPCFailed, server.map { [$0.identity.nodeName] } ?? [], at: now)
@@ -162,6 +165,7 @@ extension Cluster {
     /// attempt as well, so it takes a minute until the client gets the error.
     func retryOverGRPC(_ replyTarget: ReplyTarget) -> Bool {
         guard let (read, tries) = replyTarget.grpcRead, tries < 5 else { return false }
+        if replyTarget.caller.agent.isTerminating { return false }
         var replyTarget = replyTarget
         replyTarget.grpcRead = (read, tries + 1)
         let pause = random.retries.duration(upTo: .seconds(min(1 << (tries - 1), 5)))

@@ -71,6 +71,17 @@ extension Host {
         return true
     }
 
+    /// Makes this process's agents respond to their waiting requests, if no other process takes part.
+    func shutDownOwnAgents() {
+        // A replay should end with running agents.
+        world.recorder?.end()
+        for agent in ownAgents where world.cluster.links[agent.machine] == .running { world.cluster.shutDown(agent) }
+        world.cluster.settle()
+        carryOutEffects()
+        flushDirectories()
+        http?.flush()
+    }
+
     /// The number of entries that this process's servers have stored.
     var storedEntries: LogIndex { ownAgents.reduce(0) { $0 + ($1.server?.raft.log.lastIndex ?? 0) } }
 

@@ -121,8 +121,12 @@ struct AgentView {
 final class AgentMemory {
     /// True while a server drains before it leaves. It no longer forwards requests to the leader.
     var isLeaving = false
-    /// True in the moment between SIGTERM and the end of the process.
+    /// True from the start of a leave until the process exits.
+    var hasBegunLeave = false
+    /// True in the moment between the shutdown and the end of the process.
     var isTerminating = false
+    /// Called once when the process has ended.
+    var onExit: (() -> Void)?
     /// The servers that a client agent calls.
     var servers = ServerList()
     /// Called when a client agent sees a new server, with true for the first one (Consul's `ServerUp`).

@@ -13,6 +13,10 @@ final class ForwardedRequest {
     let startedAt: Instant
     var tries = 1
     var previousWait = Duration.zero
+    /// The error of the latest attempt.
+    var lastError: ConsulError?
+    /// True if the agent has shut down while the request waited for a retry.
+    var isCancelled = false
 
     init(_ operation: Operation, at agent: Agent, for replyTarget: ReplyTarget, now: Instant) {
         self.operation = operation
@@ -23,7 +27,7 @@ final class ForwardedRequest {
     }
 
     /// True while the process that started the attempts is running.
-    var isCurrent: Bool { agent.incarnation == incarnation }
+    var isCurrent: Bool { agent.incarnation == incarnation && !isCancelled }
 
     /// The longest time that a server may block the read. See `Operation.blockingTime`.
     var blockingTime: Duration { operation.blockingTime(agent.configuration.queries) }

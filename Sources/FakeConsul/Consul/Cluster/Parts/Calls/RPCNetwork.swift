@@ -187,6 +187,11 @@ final class RPCNetwork {
     /// Checks every connection after a change of links, or those of an agent whose process has changed.
     func linksChanged(at agent: Agent?) { for connection in connections(of: agent) { noteSilence(of: connection) } }
 
+    /// Closes the connections that an agent has opened. Their calls fail.
+    func closeConnections(from agent: Agent) {
+        for connection in connections(of: agent) where connection.source === agent { close(connection) }
+    }
+
     /// Closes the connections of a process that has ended. Its kernel notifies the other ends that it can reach.
     func processEnded(_ agent: Agent) {
         for connection in connections(of: agent) {

@@ -89,6 +89,17 @@ struct RequestBook {
 
     mutating func retry(_ request: ForwardedRequest) { paused[ObjectIdentifier(request)] = nil }
 
+    /// Removes and returns the requests that wait for a retry at an agent, oldest first.
+    mutating func takePaused(at agent: Agent) -> [ForwardedRequest] {
+        let taken = paused.values.filter { $0.agent === agent && $0.isCurrent }
+        for request in taken { retry(request) }
+        return taken.sorted { first, second in
+            let firstID = first.replyTarget.caller.id
+            let secondID = second.replyTarget.caller.id
+            return (first.startedAt, firstID.slot, firstID.serial) < (second.startedAt, secondID.slot, secondID.serial)
+        }
+    }
+
     var pausedClients: Int { paused.values.count { $0.replyTarget.caller.isClient } }
 
     /// Returns true if a request of the agent itself waits for a retry.
