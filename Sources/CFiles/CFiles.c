@@ -73,6 +73,7 @@
       && __has_include("../../Scenarios/Library/forgetful-agent.hcl") \
       && __has_include("../../Scenarios/Library/full-disk.hcl") \
       && __has_include("../../Scenarios/Library/gossip-storm.hcl") \
+      && __has_include("../../Scenarios/Library/graceful-restart.hcl") \
       && __has_include("../../Scenarios/Library/gray-server.hcl") \
       && __has_include("../../Scenarios/Library/instances-vanish.hcl") \
       && __has_include("../../Scenarios/Library/isolated-leader.hcl") \
@@ -110,10 +111,12 @@
       && __has_include("../../Scenarios/Situations/one-refusal.hcl") \
       && __has_include("../../Scenarios/Situations/lost-token.hcl") \
       && __has_include("../../Scenarios/Situations/refused.hcl") \
+      && __has_include("../../Scenarios/Situations/agent-restarts.hcl") \
       && __has_include("../../Scenarios/Situations/frozen.hcl") \
       && __has_include("../../Scenarios/Situations/slow.hcl") \
       && __has_include("../../Scenarios/Situations/cut-answers.hcl") \
       && __has_include("../../Scenarios/Situations/index-back.hcl") \
+      && __has_include("../../Scenarios/Situations/starts-empty.hcl") \
       && __has_include("../../Scenarios/Situations/empty-list.hcl") \
       && __has_include("../../Scenarios/Situations/one-service.hcl") \
       && __has_include("../../Scenarios/Situations/lost-session.hcl") \
@@ -233,6 +236,7 @@
     EACH(forgetful_agent_hcl, "Library/forgetful-agent.hcl") \
     EACH(full_disk_hcl, "Library/full-disk.hcl") \
     EACH(gossip_storm_hcl, "Library/gossip-storm.hcl") \
+    EACH(graceful_restart_hcl, "Library/graceful-restart.hcl") \
     EACH(gray_server_hcl, "Library/gray-server.hcl") \
     EACH(instances_vanish_hcl, "Library/instances-vanish.hcl") \
     EACH(isolated_leader_hcl, "Library/isolated-leader.hcl") \
@@ -270,10 +274,12 @@
     EACH(one_refusal_hcl, "Situations/one-refusal.hcl") \
     EACH(lost_token_hcl, "Situations/lost-token.hcl") \
     EACH(refused_hcl, "Situations/refused.hcl") \
+    EACH(agent_restarts_hcl, "Situations/agent-restarts.hcl") \
     EACH(frozen_hcl, "Situations/frozen.hcl") \
     EACH(slow_hcl, "Situations/slow.hcl") \
     EACH(cut_answers_hcl, "Situations/cut-answers.hcl") \
     EACH(index_back_hcl, "Situations/index-back.hcl") \
+    EACH(starts_empty_hcl, "Situations/starts-empty.hcl") \
     EACH(empty_list_hcl, "Situations/empty-list.hcl") \
     EACH(one_service_hcl, "Situations/one-service.hcl") \
     EACH(lost_session_hcl, "Situations/lost-session.hcl") \

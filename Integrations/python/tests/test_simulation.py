@@ -68,6 +68,21 @@ def test_instances_answer_and_count_calls_after_their_death(consul_cluster):
     assert list(consul_cluster.instances) == ["web-1", "web-2", "db-1", "web-3"]
 
 
+@pytest.mark.fake_consul(servers=1, clients=1)
+def test_a_graceful_restart_leaves_first_and_then_stays_down(consul):
+    def process():
+        return next(agent["process"] for agent in consul.cluster()["agents"] if agent["name"] == "c1")
+
+    consul.clock.pause()
+    consul.faults.restart("c1", graceful=True, down="5s")
+    consul.clock.advance("3s")
+    assert process() == "running"
+    consul.clock.advance("5s")
+    assert process() == "dead"
+    consul.clock.advance("1s")
+    assert process() == "running" and consul.faults.active() == []
+
+
 def test_a_deployment_gives_an_instance_a_new_address(consul):
     consul.faults.scale("web", 1)
     consul.wait_until(lambda: consul.instances["web-1"].process == "running")

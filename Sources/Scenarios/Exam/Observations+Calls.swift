@@ -9,8 +9,10 @@ extension Observations {
 
     /// The times during which Consul called an instance unhealthy that had been healthy before. The end is nil if it
     /// stayed so.
-    private var absences: [(instance: String, from: Instant, to: Instant?)] {
-        zip(health, health.dropFirst()).flatMap { before, after in
+    var absences: [(instance: String, from: Instant, to: Instant?)] {
+        // An instance that Consul has forgotten is not unhealthy.
+        if losesData { return [] }
+        return zip(health, health.dropFirst()).flatMap { before, after in
             before.instances.subtracting(after.instances).sorted().map { name in
                 (name, after.at, health.first { $0.at > after.at && $0.instances.contains(name) }?.at)
             }

@@ -86,6 +86,7 @@ extension Observations {
 
     /// The time for which the program shows another state than before the trouble.
     var memory: Measurement? {
+        if losesData { return nil }
         guard let trouble, news == nil, loss == nil, isHealthSteady, let known = steadyState else { return nil }
         let later = states.filter { $0.at > trouble.lowerBound }
         let lost = lossOfLock?.at

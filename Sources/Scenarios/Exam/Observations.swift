@@ -12,6 +12,8 @@ struct Observations: Sendable {
     var health: [(at: Instant, instances: Set<String>)] = []
     /// True if all instances of a service are replaced.
     var isDeployment = false
+    /// True if Consul has lost its data, so that the program is right to show another state.
+    var losesData = false
     /// When the program sent its first request.
     var start: Instant
     var end: Instant
@@ -252,7 +254,7 @@ extension Observations {
         return Measurement(value: late, words: hasSuffered ? "right again after \(time(late))" : "")
     }
 
-    /// The time for which blocking queries waited with an index from before a restored snapshot.
+    /// The time for which blocking queries waited with an index from before Consul's index went back.
     var lostIndex: Measurement? {
         let blocking = requests.filter { $0.options.index != nil }
         var longest = 0.0, hasGoneBack = false

@@ -222,10 +222,13 @@ final class SituationRun {
         let steps = run.timeline.steps.map { (at: began + $0.at, step: run.scenario.steps[$0.step]) }
         let faults = steps.filter { $0.step.action.harms }
         guard let first = faults.first?.at else { return }
-        let last = faults.map { $0.at + ($0.step.lasts ?? .zero) }.max() ?? first
+        let restartEnds = run.timeline.faults.filter { $0.what == "restart" }.compactMap(\.to).map { began + $0 }
+        let last = (faults.map { $0.at + ($0.step.lasts ?? .zero) } + restartEnds).max() ?? first
+        observed.losesData = faults.contains { $0.step.action.erasesData }
         observed.isDeployment = faults.contains { if case .fault(.deploy) = $0.step.action { true } else { false } }
         observed.trouble = first...last
-        observed.news = steps.first { if case .register = $0.step.action { $0.at < last } else { false } }?.at
+        let during = steps.filter { $0.at >= first && $0.at < last }
+        observed.news = during.first { if case .register = $0.step.action { true } else { false } }?.at
         observed.loss = steps.first { if case .fault(.leave) = $0.step.action { true } else { false } }?.at
     }
 
@@ -302,6 +305,11 @@ extension Scenario {
 }
 
 extension Action {
+    /// True if Consul has no data after the action.
+    fileprivate var erasesData: Bool {
+        if case .fail(let failure) = self { failure.name == Failure.startsEmpty.name } else { false }
+    }
+
     /// True if the action harms Consul or its clients. Others only change data.
     fileprivate var harms: Bool {
         switch self {

@@ -28,7 +28,7 @@ rule "ignores an index that goes back" {
   measures = "seconds for which blocking queries wait with an index that Consul no longer has"
   weak     = 1
   bad      = 5
-  why      = "After a snapshot was restored, the program misses every change until Consul's index has caught up."
+  why      = "If Consul has started again without its data, the program sees each change only when a query's wait ends, until Consul's index has caught up. After a restored snapshot it misses no later change, because the next write gets a higher index than any before."
   advice   = "If X-Consul-Index is lower than the index that you sent, begin again with 0."
 }
 

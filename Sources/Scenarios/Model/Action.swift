@@ -133,7 +133,7 @@ extension Action: Formed {
     /// True if a step can undo the action after a time.
     var canBeUndone: Bool {
         switch self {
-        case .fault(let fault): !fault.isMomentary
+        case .fault(let fault): fault.takesLifetime
         case .fail, .wire, .stop: true
         case .heal, .put, .delete, .register, .deregister, .mark, .request, .save, .restore, .advance, .run: false
         }

@@ -49,6 +49,7 @@ final class ActionRunner {
         switch action {
         case .fault(let fault): inject(fault, of: step, for: time, done)
         case .fail(let failure):
+            if failure.name == Failure.startsEmpty.name { forgetLogs() }
             start("/sim/v1/failures", ["name": .string(failure.name)], of: step, for: time, done) { [self] _ in
                 (failure.name, show("failure", failure.name))
             }
@@ -100,19 +101,17 @@ final class ActionRunner {
         if case .transferLeadership(let to?) = fault, testbed.agents(for: to).allSatisfy(testbed.isLeader) {
             return done(nil)
         }
-        var losesLogs = if case .restart(_, wipingData: true, _) = fault { true } else { false }
+        var losesLogs = if case .restart(_, wipingData: true, _, _, _) = fault { true } else { false }
         if case .upgrade(_, let release, _, _) = fault, !release.has(.writeAheadLog) {
             losesLogs = (run.scenario.consulVersion ?? .standard).has(.writeAheadLog)
         }
-        if losesLogs {
-            // The servers may have lost their log: terms begin anew, and writes are gone.
-            run.registers.forgetAll()
-            run.timeline.forgetLeaders()
-        }
+        if losesLogs { forgetLogs() }
         var shown: (id: String, end: () -> Void) = ("", {})
         start("/sim/v1/faults", Injection(fault, lifetime: time).json, of: step) { [self] refusal in
-            guard case .upgrade = fault, refusal == nil, time == nil else { return done(refusal.map(fault.inScenario)) }
-            awaitUpgrade(shown.id, until: testbed.now + .seconds(3600)) { refusal in
+            guard let limit = fault.longestWait, refusal == nil, time == nil else {
+                return done(refusal.map(fault.inScenario))
+            }
+            awaitEnd(of: fault.kind, shown.id, until: testbed.now + limit) { refusal in
                 shown.end()
                 done(refusal)
             }
@@ -124,10 +123,16 @@ final class ActionRunner {
         }
     }
 
-    private func awaitUpgrade(_ id: String, until limit: Instant, _ done: @escaping Done) {
+    /// Notes that the servers may have lost their logs: terms begin anew, and writes are gone.
+    private func forgetLogs() {
+        run.registers.forgetAll()
+        run.timeline.forgetLeaders()
+    }
+
+    private func awaitEnd(of kind: String, _ id: String, until limit: Instant, _ done: @escaping Done) {
         guard testbed.isActive(fault: id) else { return done(nil) }
-        guard testbed.now < limit else { return done("the upgrade is not over after an hour") }
-        testbed.after(.milliseconds(100)) { [self] in awaitUpgrade(id, until: limit, done) }
+        guard testbed.now < limit else { return done("the \(kind) is not over after an hour") }
+        testbed.after(.milliseconds(100)) { [self] in awaitEnd(of: kind, id, until: limit, done) }
     }
 
     /// Starts something that ends when its path is deleted.
@@ -301,6 +306,17 @@ extension HTTPAnswer {
         case 0: "no answer"
         case 200..<300: nil
         default: text.isEmpty ? "status \(status)" : text
+        }
+    }
+}
+
+extension Fault {
+    /// How long a step waits for a fault that ends by itself; nil if the step does not wait.
+    fileprivate var longestWait: Duration? {
+        switch self {
+        case .upgrade: .seconds(3600)
+        case .restart(_, _, _, _, let down) where !isMomentary: (down ?? .zero) + .seconds(3600)
+        default: nil
         }
     }
 }

@@ -199,9 +199,25 @@ extension Subcommand {
             if let lifetime = call.values["for"] { members.append(("for", .string(lifetime))) }
             let body = JSONValue.object(members).json
             // A mistake is told even if no simulation runs.
-            _ = try Injection(body: body)
+            let injection = try Injection(body: body)
+            if kind == "restart", !injection.fault.isMomentary, !call.isJSON {
+                return try awaitRestart(call.ask("POST", "/sim/v1/faults", body), call)
+            }
             if kind == "upgrade", !call.isJSON { return try follow(call.ask("POST", "/sim/v1/faults", body), call) }
             try call.report("POST", "/sim/v1/faults", body: body) { [fault($0)] }
+        }
+    }
+
+    /// Waits until restarted agents run again, as `systemctl restart` does. With a paused clock, they never would.
+    private static func awaitRestart(_ response: HTTPAnswer, _ call: CommandCall) throws {
+        guard let restart = JSONValue.reading(response.body) else { return }
+        Terminal.print(fault(restart))
+        let get = { JSONValue.reading(try call.ask("GET", "/sim/v1/" + $0).body) ?? .null }
+        while try get("faults").elements.contains(where: { $0.text("id") == restart.text("id") }) {
+            if try get("clock").text("mode") == "paused" {
+                return Terminal.print("The clock is paused: `sim advance` continues the restart")
+            }
+            usleep(50_000)
         }
     }
 
@@ -251,6 +267,7 @@ extension Subcommand {
         guard argument.isRequired || isGroup else { return ("[SELECTOR]", "\(summary). SELECTOR: \(argument.summary)") }
         if argument.name == "service" { return ("SERVICE COUNT", "\(summary), until there are COUNT.") }
         if name == "upgrade" { return ("SELECTOR -to RELEASE", CommandHelp(of: "faults of releases").details) }
+        if name == "restart" { return ("SELECTOR", CommandHelp(of: "faults that restart").details) }
         let targets = isGroup ? "between groups" : name == "deploy" ? "of instances" : "of agents"
         let help = CommandHelp(of: "faults " + targets)
         let details = help.details.replacing("{summary}", with: summary).replacing("{name}", with: name)

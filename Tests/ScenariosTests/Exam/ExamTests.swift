@@ -29,6 +29,32 @@ struct ExamTests {
         try expectEqual(flaws(.resolvers(1, service: "web")), [])
     }
 
+    @Test func startsEmpty_findsAClientThatKeepsItsOldIndex() throws {
+        var situation = try Scenario(named: "starts-empty")
+        situation.given = [Given(.put("color", value: "blue"))]
+        for clients in [Clients.watchers(1, service: "web"), .keyWatchers(1, key: "color")] {
+            let careless = Load("client", clients, habit: .ignoresIndex)
+            let report = try ExamReport(examining: careless, services: ["web"], in: [situation])
+            expectEqual(report.flaws.map(\.rule.name), ["ignores an index that goes back"], "\(report)")
+        }
+    }
+
+    @Test func startsEmpty_allowsCallsToInstancesThatConsulHasForgotten() throws {
+        let start = Instant(nanoseconds: 0)
+        var observed = Observations(start: start, end: start + .seconds(90))
+        observed.trouble = start...(start + .seconds(30))
+        observed.health = [(start, ["web-1"]), (start + .seconds(1), [])]
+        expectEqual(observed.absences.count, 1)
+        observed.losesData = true
+        expectEqual(observed.absences.count, 0)
+    }
+
+    @Test func agentRestarts_findsAClientThatKeepsItsLostLock() throws {
+        let load = Load("client", .lockers(1, lock: "jobs/lock", holds: .seconds(600)), habit: .keepsLostLock)
+        let report = try ExamReport(examining: load, in: [Scenario(named: "agent-restarts")])
+        expectEqual(report.flaws.map(\.rule.name), ["keeps a lost lock"], "\(report)")
+    }
+
     @Test func eachBadHabit_isFound_andNothingElse() throws {
         try expectEqual(flaws(.watchers(1, service: "web"), .noBackOff), ["no back-off"])
         try expectEqual(flaws(.keyWatchers(1, key: "color"), .ignoresIndex), ["ignores an index that goes back"])

@@ -49,6 +49,7 @@ struct Mutation: Sendable {
         .replacing(#"fill_disk = "leader""#, in: "full-disk", with: #"fill_disk = "servers""#),
         .replacing(
             #"service = "web" }"#, in: "gossip-storm", with: #"service = "web"  habit = "trusts an empty list" }"#),
+        .adding("config { leave_on_terminate = false }", to: "graceful-restart"),
         .replacing(#"keys = "orders/" }"#, in: "gray-server", with: #"keys = "orders/"  via = "servers" }"#),
         .replacing(
             #"service = "web" }"#, in: "instances-vanish", with: #"service = "web"  habit = "trusts an empty list" }"#),

@@ -49,9 +49,30 @@ class Faults:
         """Kills processes and closes their ports. They start again when the fault is undone."""
         return self._inject("crash", selector=selector, lifetime=lifetime)
 
-    def restart(self, selector: str, *, wipe_data: bool = False, new_address: bool = False) -> Fault:
-        """Restarts processes, optionally with empty data directories, and client agents at another address."""
-        return self._inject("restart", selector=selector, wipe_data=wipe_data, new_address=new_address)
+    def restart(
+        self,
+        selector: str,
+        *,
+        graceful: bool = False,
+        down: Duration | None = None,
+        wipe_data: bool = False,
+        new_address: bool = False,
+    ) -> Fault:
+        """Restarts processes with `kill -9`, or with SIGTERM if `graceful`, as `systemctl restart` does.
+
+        On SIGTERM, a client agent leaves the cluster first, unless `leave_on_terminate` is false. `down` is the time
+        from the exit to the start: by default 1 s if graceful, otherwise none. Returns at once; the restart is among
+        the active faults until the processes run again. They can start with empty data directories, and client agents
+        at another address.
+        """
+        return self._inject(
+            "restart",
+            selector=selector,
+            graceful=graceful,
+            down=duration_text(down),
+            wipe_data=wipe_data,
+            new_address=new_address,
+        )
 
     def pause(self, selector: str, *, lifetime: Duration | None = None) -> Fault:
         """Freezes processes, as `kill -STOP` does."""

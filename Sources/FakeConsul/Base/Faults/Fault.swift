@@ -3,19 +3,26 @@
 /// A failure of agents, or of the network between them.
 ///
 /// A fault lasts until its lifetime ends or until it is undone. If faults overlap, their common effect lasts until all
-/// of them have ended. `restart`, `resume` and `transferLeadership` are over at once and cannot be undone.
+/// of them have ended. `resume` and `transferLeadership` are over at once and cannot be undone. A `restart` is over
+/// when its agents run again.
 public enum Fault: Hashable, Sendable {
     /// Kills agents: their ports close and open connections are reset. Undoing the fault starts them again with their
     /// data.
     case crash(Selector)
-    /// Kills agents and starts them again. This also starts agents that an earlier fault has crashed. Client agents can
-    /// get another address, as if their machine had been replaced.
-    case restart(Selector, wipingData: Bool = false, atNewAddress: Bool = false)
+    /// Stops agents and starts them again, by default like `kill -9`. This also starts agents that an earlier fault has
+    /// crashed. Client agents can get another address, as if their machine had been replaced.
+    ///
+    /// - `graceful`: true to stop them with SIGTERM, as `systemctl restart` does. An agent with `leave_on_terminate`
+    ///   leaves the cluster first, which is the default of client agents. Service instances deregister.
+    /// - `down`: the time from the exit to the start. Nil for 1 s if the restart is graceful, otherwise none.
+    case restart(
+        Selector, wipingData: Bool = false, atNewAddress: Bool = false, graceful: Bool = false, down: Duration? = nil)
     /// Freezes agents, like `SIGSTOP`: their ports accept connections, but requests get no answer.
     case pause(Selector)
     /// Resumes paused agents.
     case resume(Selector)
-    /// Makes agents leave their cluster gracefully and exit. Undoing the fault makes them start and join again.
+    /// Makes agents leave their cluster gracefully and exit. Undoing the fault makes them start and join again. An
+    /// agent that is still leaving then exits first, and starts a second later.
     case leave(Selector)
     /// Cuts the network between groups of agents. Agents that are in no group form one more.
     case partition([[Selector]])
@@ -111,7 +118,7 @@ public enum Fault: Hashable, Sendable {
     func target(_ aim: inout Aim) throws(FaultRefusal) -> FaultTarget {
         aim.includesPrograms = canHitInstances
         return switch self {
-        case .crash(let agents), .restart(let agents, _, _), .pause(let agents), .resume(let agents),
+        case .crash(let agents), .restart(let agents, _, _, _, _), .pause(let agents), .resume(let agents),
             .leave(let agents), .skewClock(let agents, _, _), .gray(let agents, _), .dns(let agents, _),
             .upgrade(let agents, _, _, _):
             FaultTarget(agents: try aim.agents(agents))
@@ -154,14 +161,18 @@ public enum Fault: Hashable, Sendable {
             }
         case .lose(_, _, let ratio): .onLinks { if $0.loss.isBelow(ratio) { $0.loss = ratio } }
         case .partition, .oneWay: .partition
-        case .restart, .resume, .transferLeadership, .scale: .momentary
+        case .restart(_, _, _, let graceful, let down): graceful || down != nil ? .onAgents { _ in } : .momentary
+        case .resume, .transferLeadership, .scale: .momentary
         }
     }
 
     /// True if the fault is over at once, so that it cannot be undone.
     package var isMomentary: Bool { if case .momentary = effect { true } else { false } }
 
-    /// The kinds that are over at once.
+    /// True if the fault can be undone after a given time.
+    package var takesLifetime: Bool { !Self.momentaryKinds.contains(kind) }
+
+    /// The kinds that take no lifetime: they are over at once or, like a graceful restart, end by themselves.
     package static let momentaryKinds = ["restart", "resume", "transfer_leadership", "scale"]
 }
 
@@ -207,11 +218,23 @@ extension Fault: Formed {
             if case .crash(let agents) = $0 { agents } else { nil }
         },
         Form(
-            "restart", "Kills agents and starts them again", agents,
+            "restart", "Restarts agents: with kill -9, or gracefully with SIGTERM", agents,
             .flag("wipe_data", "Start with an empty data directory."),
             .flag("new_address", "Give client agents another address, as replaced machines have."),
-            make: { .restart($0, wipingData: $1, atNewAddress: $2) }
-        ) { if case .restart(let agents, let wipesData, let moves) = $0 { (agents, wipesData, moves) } else { nil } },
+            .flag(
+                "graceful",
+                "Stop with SIGTERM, like systemctl restart, instead of kill -9. Agents with leave_on_terminate leave "
+                    + "the cluster first: by default client agents, but not servers."),
+            Field.optional(
+                .duration("down", "How long each agent is down. Default of restart: 1s if graceful, else 0s.")),
+            make: { .restart($0, wipingData: $1, atNewAddress: $2, graceful: $3, down: $4) }
+        ) {
+            if case .restart(let agents, let wipesData, let moves, let graceful, let down) = $0 {
+                (agents, wipesData, moves, graceful, down)
+            } else {
+                nil
+            }
+        },
         Form("pause", "Freezes agents, like kill -STOP", agents, make: { .pause($0) }) {
             if case .pause(let agents) = $0 { agents } else { nil }
         },

@@ -43,7 +43,10 @@ extension Injection: JSONWritable {
         lifetime = try object.duration("for", in: .nanoseconds(Int64.min) ... .nanoseconds(Int64.max))
         try object.finish()
         guard let lifetime else { return }
-        guard !fault.isMomentary else {
+        if case .restart = fault, !fault.isMomentary {
+            throw object.error("for", "cannot be used with restart: set the downtime with down")
+        }
+        guard fault.takesLifetime else {
             throw object.error("for", "cannot be used with \(kind), which is over at once")
         }
         guard lifetime > .zero else {
@@ -63,6 +66,8 @@ extension Injection: JSONWritable {
 struct FaultTable: Sendable {
     private(set) var active: [ActiveFault] = []
     var lastNumber = 0
+    /// The agents and service instances that are about to start again, by number.
+    var restarts: [Int: PendingRestart] = [:]
 
     /// The maximum number of active faults. Each one costs time in every lookup.
     static let maxActiveFaults = 1_000
@@ -119,6 +124,20 @@ struct FaultTable: Sendable {
         if active.isEmpty { return [] }
         return active.filter { $0.agents.contains(agent) }.map { ($0.since, $0.fault) }
     }
+}
+
+/// The start of a process that is still stopping, or is down for a given time.
+struct PendingRestart: Sendable {
+    /// The downtime of a process that is started again right after its exit.
+    static let defaultDowntime = Duration.seconds(1)
+
+    /// The fault that stays active until the start; nil for an agent whose leave was undone.
+    var fault: FaultID?
+    var downtime = defaultDowntime
+    var wipesData = false
+    var hasNewAddress = false
+    /// The event of the start; nil until the old process has exited.
+    var timer: EventID?
 }
 
 extension Ratio {

@@ -11,6 +11,7 @@ import { roles } from "./swift.js";
 // What a click on an agent or a link offers.
 const serverFaults = {
   "Crash": { kind: "crash" }, "Freeze": { kind: "pause" }, "Restart": { kind: "restart" },
+  "Restart gracefully": { kind: "restart", graceful: true },
   "Cut off": { kind: "partition" }, "Slow down": { kind: "slow", latency: "200ms" },
   "Fill its disk": { kind: "fill_disk" }, "Slow its disk": { kind: "slow_disk", latency: "500ms" },
   "Fail its answers": { kind: "gray", error: "broken" },

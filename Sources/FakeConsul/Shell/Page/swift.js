@@ -39,7 +39,8 @@ const labels = values => Object.entries(values).filter(([, value]) => value !== 
 
 // The arguments of the cases whose labels or values differ from their JSON. Undefined ones are left out.
 const others = {
-  restart: fault => ({ wipingData: fault.wipe_data, atNewAddress: fault.new_address }),
+  restart: ({ wipe_data, new_address, graceful, down }) =>
+    ({ wipingData: wipe_data, atNewAddress: new_address, graceful, down: down && duration(down) }),
   slow: ({ to, latency = "0s", jitter }) =>
     ({ to: to && selector(to), latency: duration(latency), jitter: jitter && duration(jitter) }),
   lose: fault => ({ to: fault.to && selector(fault.to), "": ratio(fault.ratio) }),

@@ -64,6 +64,7 @@ extension Cluster {
         faults.remove(id)
         retire(fault)
         applyFaults(fault.agents, before: before)
+        if case .restart = fault.fault { endDowntime(of: fault) }
         return state(of: fault)
     }
 
@@ -90,16 +91,20 @@ extension Cluster {
 
     private func apply(_ fault: ActiveFault) {
         switch fault.fault {
-        case .restart(_, let wipingData, let atNewAddress):
+        case .restart(_, let wipingData, let atNewAddress, let graceful, let down):
+            let restart = PendingRestart(
+                fault: fault.id, downtime: down ?? PendingRestart.defaultDowntime, wipesData: wipingData,
+                hasNewAddress: atNewAddress)
+            if !fault.fault.isMomentary { faults.insert(fault) }
             for number in fault.agents {
+                // systemd sends SIGCONT after SIGTERM.
+                if graceful, links[MachineID(number)] == .frozen { release(number, from: \.freezes) }
                 endFaults(thatStop: number)
-                if let instance = instances[number] {
-                    crash(instance)
-                    start(instance)
+                if fault.fault.isMomentary {
+                    kill(number)
+                    startAgain(number, restart)
                 } else {
-                    crash(agents[number])
-                    if atNewAddress { agents[number].identity.move() }
-                    restart(agents[number], wipingData: wipingData)
+                    beginRestart(of: number, restart, graceful: graceful)
                 }
             }
         case .resume: for number in fault.agents { release(number, from: \.freezes) }
@@ -110,6 +115,8 @@ extension Cluster {
             let before = conditions(of: fault.agents)
             // A crash replaces a pause.
             if fault.fault.endsProcesses { for number in fault.agents { release(number, from: \.freezes) } }
+            // It also replaces a restart that is under way.
+            if fault.fault.endsProcesses { for number in fault.agents { cancelRestart(of: number) } }
             // A new deployment ends older ones of the same instances.
             if case .deploy = fault.fault {
                 for older in faults.active where older.fault.kind == fault.fault.kind {
@@ -145,6 +152,7 @@ extension Cluster {
 
     /// Ends the faults that stop an agent or an instance, before its process is replaced. Starts nothing.
     func endFaults(thatStop number: Int) {
+        cancelRestart(of: number)
         release(number, from: { $0.endsProcesses || $0.freezes }, restarting: false)
     }
 
@@ -199,14 +207,18 @@ extension Cluster {
         agent.faults = state
         equip(agent)
         if before.isDown, !state.isDown {
-            // The agent may still be leaving, which cannot be stopped, so it is restarted.
-            crash(agent)
-            restart(agent)
+            if links[agent.machine] != .dead, agent.hasBegunLeave {
+                // A leave cannot be stopped.
+                restartAfterExit(agent, PendingRestart())
+            } else {
+                crash(agent)
+                restart(agent)
+            }
         } else if state.isCrashed, !before.isCrashed {
             crash(agent)
         } else if state.hasLeft, !before.hasLeft {
             // If the only agent left, the whole simulation would end.
-            if agents.count == 1 { crash(agent) } else { leave(agent) {} }
+            if agents.count == 1 { terminate(agent) } else if !agent.hasBegunLeave { leave(agent) }
         }
         if !state.isDown, state.isFrozen != before.isFrozen { if state.isFrozen { freeze(agent) } else { thaw(agent) } }
         releaseBacklog(of: agent)

@@ -57,6 +57,7 @@ public struct Failure: Sendable {
     public static let noServers = known("no-servers")
     public static let noLeaderInStatus = known("no-leader-in-status")
     public static let indexGoesBack = known("index-goes-back")
+    public static let startsEmpty = known("starts-empty")
     public static let indexZero = known("index-zero")
     public static let earlyAnswer = known("early-answer")
     public static let waitJitter = known("wait-jitter")

@@ -82,8 +82,10 @@ extension Cluster {
         guard requests.open.count == parked.memberCount, !requests.awaitsReports, gossip.eventsArriveBy <= now else {
             return false
         }
+        guard faults.restarts.isEmpty else { return false }
         return agents.allSatisfy { agent in
             if links[agent.machine] != .running { return links[agent.machine] == .dead }
+            if agent.hasBegunLeave || agent.isTerminating { return false }
             guard !agent.isLeaving, !agent.local.isHeld, agent.remoteExec?.count == 0 else { return false }
             guard let server = agent.server else { return true }
             guard let leader = server.raft.leader.flatMap({ agentsByServerID[$0] }).map({ agents[$0] }),

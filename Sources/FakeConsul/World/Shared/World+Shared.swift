@@ -52,6 +52,7 @@ extension World {
         // Such a process has no log, but it is still the same server.
         let isRolledBack =
             isSame && agent.disk.file(LogFormat.mark) == nil && plan.registrations.file(LogFormat.mark) != nil
+        cluster.cancelRestart(of: agent.number)
         cluster.crash(agent)
         agent.server?.takeNewerData(of: plan, since: readyAt)
         agent.configuration = plan.configuration
@@ -71,7 +72,10 @@ extension World {
 
     func ended(_ process: String) {
         if divert(.ended(process: process)) { return }
-        for agent in processes[process] ?? [] { cluster.crash(cluster.agents[agent]) }
+        for agent in processes[process] ?? [] {
+            cluster.cancelRestart(of: agent)
+            cluster.crash(cluster.agents[agent])
+        }
     }
 
     /// Freezes the agents of a process that hangs, until it answers again.

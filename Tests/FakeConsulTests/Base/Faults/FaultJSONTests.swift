@@ -11,7 +11,10 @@ struct FaultJSONTests {
         (#"{"kind":"restart","selector":"s1"}"#, Injection(.restart("s1"))),
         (#"{"kind":"restart","selector":"s1","wipe_data":true}"#, Injection(.restart("s1", wipingData: true))),
         (#"{"kind":"restart","selector":"c1","new_address":true}"#, Injection(.restart("c1", atNewAddress: true))),
-        (#"{"kind":"pause","selector":"followers@dc2"}"#, Injection(.pause(.followers.in("dc2")))),
+        (
+            #"{"kind":"restart","selector":"c1","graceful":true,"down":"5s"}"#,
+            Injection(.restart("c1", graceful: true, down: .seconds(5)))
+        ), (#"{"kind":"pause","selector":"followers@dc2"}"#, Injection(.pause(.followers.in("dc2")))),
         (#"{"kind":"resume","selector":"all"}"#, Injection(.resume(.all))),
         (#"{"kind":"leave","selector":"c1"}"#, Injection(.leave("c1"))),
         (
@@ -69,7 +72,7 @@ struct FaultJSONTests {
         var json = JSONWriter()
         injection.write(to: &json)
         try expectEqual(Injection(body: json.bytes), injection)
-        expectEqual(Fault.momentaryKinds.contains(injection.fault.kind), injection.fault.isMomentary)
+        expect(!(injection.fault.isMomentary && injection.fault.takesLifetime))
     }
 
     @Test(arguments: [

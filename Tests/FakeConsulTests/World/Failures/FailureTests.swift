@@ -345,7 +345,8 @@ struct FailureTests {
             for setup in setups { world.end(setup) }
         }
         expect(world.world.wire.isIdle && world.world.cluster.faults.active.isEmpty)
-        expectEqual(world.send("GET", "/v1/kv/a").status, .ok)
+        let response = world.answer(to: world.submit("GET", "/v1/kv/a"), within: .seconds(20))?.response
+        expectEqual(response?.status, name == "starts-empty" ? .notFound : .ok)
     }
 
     @Test func failure_thatALoneAgentCannotHave_isRefused() throws {
