@@ -71,7 +71,7 @@ enum AgentMembersEndpoint: Endpoint {
             let exact = targets.first(where: \.isExact)
             if let exact { cluster.forceLeave(exact.member, by: agent, prune: prune, onlyWAN: exact.isInWAN) }
             guard (exact ?? targets[0]).member !== agent else { return done(.success(.empty)) }
-            cluster.later(cluster.forceLeaveTime, at: agent) { done(.success(.empty)) }
+            cluster.resumeRequest(after: cluster.forceLeaveTime, at: agent) { done(.success(.empty)) }
         }
     }
 }

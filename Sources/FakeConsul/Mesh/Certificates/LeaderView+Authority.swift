@@ -34,7 +34,7 @@ extension LeaderView {
                     done(.success(.empty))
                 }
             }
-            if wait > .zero { cluster.later(wait, at: leader, issue) } else { issue() }
+            if wait > .zero { cluster.resumeRequest(after: wait, at: leader, issue) } else { issue() }
         }
     }
 

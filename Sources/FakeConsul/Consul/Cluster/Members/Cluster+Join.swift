@@ -50,7 +50,7 @@ extension Cluster {
         gossip(of: agent, wan: wan) { due = $0.joined(agent.number, to: contact.number, at: $1) }
         if due == now { return proceed(nil) }
         // The request is answered once both know each other.
-        later(due - now + .milliseconds(1), at: agent) { proceed(nil) }
+        resumeRequest(after: due - now + .milliseconds(1), at: agent) { proceed(nil) }
     }
 
     /// Returns the running agents to which an agent belongs: those of its datacenter, or the servers of others.

@@ -99,6 +99,13 @@ final class Cluster {
         machines.later(delay, at: agent, work)
     }
 
+    /// Like `later`, for a short delay that is part of a request in a healthy cluster. A paused clock passes it, as it
+    /// passes the time of a message.
+    func resumeRequest(after delay: Duration, at agent: Agent, _ work: @escaping () -> Void) {
+        let incarnation = agent.incarnation
+        machines.send(to: agent.machine, after: delay) { if agent.incarnation == incarnation { work() } }
+    }
+
     func takeEffects() -> [Effect] { effects.takeAll() }
 
     func add(_ agent: Agent) {

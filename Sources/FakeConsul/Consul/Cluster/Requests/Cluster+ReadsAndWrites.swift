@@ -23,7 +23,7 @@ extension Cluster {
                 }
                 guard now < limit else { throw .notReadyForConsistentReads }
                 let pause = agent.configuration.performance.rpcHoldTimeout / 16
-                later(pause, at: agent) { [unowned self] in
+                resumeRequest(after: pause, at: agent) { [unowned self] in
                     confirm(read, on: agent, server, for: replyTarget, until: limit)
                 }
             } catch { finish(.failure(error), for: replyTarget) }
