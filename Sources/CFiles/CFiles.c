@@ -87,6 +87,7 @@
       && __has_include("../../Scenarios/Library/one-way-partition.hcl") \
       && __has_include("../../Scenarios/Library/power-loss.hcl") \
       && __has_include("../../Scenarios/Library/quorum-loss.hcl") \
+      && __has_include("../../Scenarios/Library/quorum-recovery.hcl") \
       && __has_include("../../Scenarios/Library/rate-limited.hcl") \
       && __has_include("../../Scenarios/Library/replaced-machine.hcl") \
       && __has_include("../../Scenarios/Library/rollback.hcl") \
@@ -247,6 +248,7 @@
     EACH(one_way_partition_hcl, "Library/one-way-partition.hcl") \
     EACH(power_loss_hcl, "Library/power-loss.hcl") \
     EACH(quorum_loss_hcl, "Library/quorum-loss.hcl") \
+    EACH(quorum_recovery_hcl, "Library/quorum-recovery.hcl") \
     EACH(rate_limited_hcl, "Library/rate-limited.hcl") \
     EACH(replaced_machine_hcl, "Library/replaced-machine.hcl") \
     EACH(rollback_hcl, "Library/rollback.hcl") \

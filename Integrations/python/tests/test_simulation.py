@@ -79,6 +79,15 @@ def test_a_deployment_gives_an_instance_a_new_address(consul):
     assert after.process == "running" and after.address != before.address
 
 
+@pytest.mark.fake_consul(servers=3)
+def test_the_last_server_is_recovered(consul):
+    consul.faults.crash("s2,s3")
+    consul.faults.recover("s1")
+    consul.clock.advance("15s")
+    consul.kv["color"] = "blue"
+    assert consul.kv["color"] == b"blue"
+
+
 @pytest.mark.fake_consul(servers=3, consul_version="1.16")
 def test_an_upgrade_gives_one_server_another_release(consul):
     consul.kv["color"] = "blue"

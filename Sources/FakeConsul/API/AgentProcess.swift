@@ -89,6 +89,7 @@ package final class AgentProcess {
                 plan.agents[index].durable = try directory.openRaft()
             }
             plan.agents[index].registrations = try directory.registrations()
+            if plan.agents[index].identity.isServer { try directory.ingestPeersFile(into: &plan.agents[index]) }
         }
         plan.meetsProcesses = plan.agents.count == 1 && !plan.hasInstances
         plan.recording = try RecordingFile.open(configuration.simulation)

@@ -116,14 +116,14 @@ extension Testbed {
     /// The server that a client agent asks first; nil for a server.
     package func askedServer(of agent: Int) -> Int? { cluster.agents[agent].askedServer }
 
-    /// The running leader of a datacenter that a majority of its servers follow.
+    /// The running leader of a datacenter that a quorum of its Raft group follows.
     package func leader(of datacenter: String) -> Int? {
         guard let leader = cluster.leader(of: datacenter), cluster.links[leader.machine] == .running,
-            let id = leader.server?.id
+            let id = leader.server?.id, let quorum = leader.server?.raft.membership.latest.quorum
         else { return nil }
         let servers = cluster.serverAgents.filter { $0.identity.datacenter == datacenter }
         let followers = servers.count { $0.server?.raft.leader == id && cluster.links[$0.machine] == .running }
-        return followers > servers.count / 2 ? leader.number : nil
+        return followers >= quorum ? leader.number : nil
     }
 
     package func isLeader(_ agent: Int) -> Bool { cluster.leader(of: agents[agent].datacenter)?.number == agent }

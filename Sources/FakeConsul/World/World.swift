@@ -26,6 +26,8 @@ final class World {
     var share: ((Fact) -> Void)?
     /// The agents of each process that shares this world.
     var processes: [String: [Int]] = [:]
+    /// The `launchedAt` with which each of these processes has joined last.
+    var launches: [String: Instant] = [:]
 
     static var routes: [Route] { (API.endpoints + ServiceMesh.endpoints).flatMap { $0.routes } }
 

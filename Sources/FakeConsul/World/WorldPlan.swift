@@ -34,6 +34,7 @@ extension WorldPlan {
         for agent in agents.indices {
             if agents[agent].durable != nil { agents[agent].durable = DurableState() }
             agents[agent].registrations = LocalFiles()
+            agents[agent].peersFile = nil
         }
     }
 

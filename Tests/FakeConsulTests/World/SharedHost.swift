@@ -35,11 +35,7 @@ final class SharedHost {
     var leader: String? { world.leader(of: "dc1") }
 
     func state(of process: String) -> ProcessState? {
-        let cluster = world.cluster
-        guard let agent = world.processes[process]?.first.map({ cluster.agents[$0] }) else { return nil }
-        return ProcessState(
-            hasServer: agent.server != nil, isRunning: cluster.links[agent.machine] != .dead,
-            isHung: cluster.links[agent.machine] == .frozen)
+        world.processes[process] == nil ? nil : world.state(of: process, seenBy: agent)
     }
 
     /// The event that a client's request is.

@@ -19,37 +19,6 @@ final class SharingNetwork {
         case work(() -> Void)
     }
 
-    final class Process {
-        let name: String
-        let isServer: Bool
-        var core: Sharing
-        /// The agent of the process, in tests about its clients.
-        var host: SharedHost?
-        var isRunning = true
-        /// True while nothing reaches the process, not even time.
-        var hangs = false
-        var incarnation = 0
-        /// True while the process has no world for its clients.
-        var isWaiting = false
-        /// The events since the beginning of the present copy of the world.
-        var events: [String] = []
-        /// The agents that live in this copy, by process.
-        var living: [String: Bool] = [:]
-        /// True if the world's other processes had ended, and none has joined since.
-        var isLast = false
-        /// True while the process goes on alone, or repeats events.
-        var isAlone = false
-        /// True if it looks for the others until it finds one.
-        var joins = false
-        var wake: Instant?
-        var effects: [SharingEffect] = []
-        var isBusy = false
-
-        init(_ name: String, isServer: Bool, _ core: Sharing) {
-            (self.name, self.isServer, self.core) = (name, isServer, core)
-        }
-    }
-
     let seed: UInt64
     var processes: [Process] = []
     private(set) var now = Instant(nanoseconds: 1_000_000_000_000)
@@ -58,6 +27,8 @@ final class SharingNetwork {
     /// The other end of each connection.
     private var ends: [LinkID: (link: LinkID, process: Int)] = [:]
     private var lastLink: LinkID = 0
+    /// The ends of connections that greet as members of the WAN pool.
+    private var wanLinks: Set<LinkID> = []
     /// The time until which a connection's last message is under way, so that none overtakes another.
     private var busy: [LinkID: Instant] = [:]
     /// The processes that others cannot reach. Their messages wait.
@@ -91,19 +62,25 @@ final class SharingNetwork {
         _ name: String, isServer: Bool = true, joining contact: Int? = nil, host: SharedHost? = nil
     ) -> Int {
         let number = processes.count
-        processes.append(Process(name, isServer: isServer, makeCore(name)))
+        var own = PeerHello()
+        (own.name, own.address, own.datacenter) = (name, name, "dc1")
+        own.nodeName = name
+        if let host { own = PeerHello(host.agent.identity, startingAt: now) }
+        processes.append(Process(own.name, isServer: isServer, makeCore(own)))
         processes[number].host = host
         begin(number, joining: contact)
         return number
     }
 
-    private func makeCore(_ name: String) -> Sharing {
+    private func makeCore(_ process: PeerHello) -> Sharing {
         // The time at which a world begins identifies it.
         now = now + .nanoseconds(1)
-        var own = PeerHello()
-        (own.name, own.address, own.datacenter, own.federation) = (name, name, "dc1", "dc1")
+        var own = process
         (own.start, own.since) = (now, now)
-        return Sharing(own: own, seed: 1, random: random.fork("\(name) \(now.nanoseconds)"))
+        own.launchedAt = now
+        own.federation = own.datacenter
+        own.company = 1
+        return Sharing(own: own, seed: 1, random: random.fork("\(own.nodeName) \(now.nanoseconds)"))
     }
 
     private func begin(_ number: Int, joining contact: Int?) {
@@ -122,11 +99,15 @@ final class SharingNetwork {
         process.host?.hangUpAll()
     }
 
-    func restart(_ number: Int, joining contact: Int) {
+    /// - Parameter peersFile: the `peers.json` that the new process finds, if any.
+    func restart(_ number: Int, joining contact: Int, peersFile: [UInt8]? = nil) {
         let process = processes[number]
         process.isRunning = true
-        process.core = makeCore(process.name)
-        process.host = process.host.flatMap { host in (try? host.record.plan()).map { SharedHost($0, now: now) } }
+        process.core = makeCore(process.core.own)
+        if var plan = try? process.host?.record.plan() {
+            do { if let peersFile { _ = try plan.recover(from: peersFile) } } catch { violation = error.message }
+            process.host = SharedHost(plan, now: now)
+        }
         begin(number, joining: contact)
     }
 
@@ -163,6 +144,10 @@ final class SharingNetwork {
     private func connect(_ number: Int, to target: Int, expected: String?) {
         let (near, far) = (lastLink + 1, lastLink + 2)
         lastLink += 2
+        if processes[number].core.own.datacenter != processes[target].core.own.datacenter {
+            // Processes of one world call each other at the LAN port.
+            wanLinks.formUnion(expected == nil ? [near, far] : [near])
+        }
         if processes[target].isRunning {
             (ends[near], ends[far]) = ((far, target), (near, number))
             send(.opened(far, expected: nil, at: target), over: near, from: number)
@@ -306,8 +291,11 @@ final class SharingNetwork {
     private func carryOut(_ effect: SharingEffect, _ process: Process, _ number: Int) {
         switch effect {
         case .connect(let other):
-            connect(number, to: processes.firstIndex { $0.name == other.name } ?? number, expected: other.name)
-        case .introduce(let hello, let link): carryOut(.send(.hello(hello), over: link), process, number)
+            let target = processes.lastIndex { $0.core.own.address == other.address }
+            connect(number, to: target ?? number, expected: other.name)
+        case .introduce(var hello, let link):
+            hello.purpose = wanLinks.contains(link) ? .wan : .lan
+            carryOut(.send(.hello(hello), over: link), process, number)
         case .send(let message, let link):
             guard let end = ends[link] else { return }
             send(.message(message, over: end.link, to: end.process), over: link, from: number)
@@ -362,8 +350,8 @@ final class SharingNetwork {
             let write = "write \(count)"
             if process.events.contains(write) { violation = "seed \(seed): \(process.name) has \(write) twice" }
             add(write, to: process)
-            // An agent that lives in two worlds could lead in both.
-            if process.isLast, process.living.values.count(where: { $0 }) > 1 {
+            // A server that lives in two worlds could lead in both.
+            if process.isLast, processes.count(where: { $0.isServer && process.living[$0.name] == true }) > 1 {
                 violation = "seed \(seed): \(process.name) has \(write) before the others have ended"
             }
             // A write succeeds only while most servers live, as in Consul.

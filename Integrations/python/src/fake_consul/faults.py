@@ -114,6 +114,10 @@ class Faults:
         """Hands leadership to another server."""
         return self._inject("transfer_leadership", to=to)
 
+    def recover(self, selector: str) -> Fault:
+        """Recovers from the loss of a quorum: restarts these servers with a `peers.json` that lists only them."""
+        return self._inject("recover", selector=selector)
+
     def skew_clock(
         self,
         selector: str,

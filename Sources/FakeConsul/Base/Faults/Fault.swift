@@ -29,6 +29,9 @@ public enum Fault: Hashable, Sendable {
     case lag(Selector, by: Lag)
     /// Transfers leadership to a server, by default the one with the most complete log.
     case transferLeadership(to: Selector? = nil)
+    /// Recovers a datacenter that has lost its quorum for good, as Consul's outage runbook does: stops the remaining
+    /// servers, gives each a `peers.json` that lists them all, and starts them again. This cannot be undone.
+    case recover(Selector)
     /// Sets the clocks of agents ahead by an offset, or back if it is negative, and changes their speed.
     case skewClock(Selector, offset: Duration = .zero, rate: Double = 1)
     /// Fills the disks of servers, so that they cannot store log entries.
@@ -117,6 +120,7 @@ public enum Fault: Hashable, Sendable {
             FaultTarget(agents: try aim.agents(agents))
         case .lag(let agents, _), .fillDisk(let agents), .slowDisk(let agents, _):
             FaultTarget(agents: try servers(agents, &aim))
+        case .recover(let agents): FaultTarget(agents: try servers(agents, &aim))
         case .partition(let groups): try Self.target(ofGroups: groups, &aim)
         case .oneWay(let from, let to): try Self.target(from: from, to: to, &aim)
         case .slow(let agents, let to, _, _), .lose(let agents, let to, _): try links(of: agents, to: to, &aim)
@@ -129,7 +133,7 @@ public enum Fault: Hashable, Sendable {
     /// False if service instances have nothing that the fault could break.
     private var canHitInstances: Bool {
         switch self {
-        case .skewClock, .dns, .lag, .fillDisk, .slowDisk, .transferLeadership, .upgrade: false
+        case .skewClock, .dns, .lag, .fillDisk, .slowDisk, .transferLeadership, .upgrade, .recover: false
         default: true
         }
     }
@@ -153,6 +157,7 @@ public enum Fault: Hashable, Sendable {
                 $0.jitter += jitter
             }
         case .lose(_, _, let ratio): .onLinks { if $0.loss.isBelow(ratio) { $0.loss = ratio } }
+        case .recover: .momentary
         case .partition, .oneWay: .partition
         case .restart, .resume, .transferLeadership, .scale: .momentary
         }
@@ -162,7 +167,7 @@ public enum Fault: Hashable, Sendable {
     package var isMomentary: Bool { if case .momentary = effect { true } else { false } }
 
     /// The kinds that are over at once.
-    package static let momentaryKinds = ["restart", "resume", "transfer_leadership", "scale"]
+    package static let momentaryKinds = ["restart", "resume", "transfer_leadership", "scale", "recover"]
 }
 
 /// The effect of an active fault on its target. If faults overlap, their effects add up.
@@ -317,6 +322,9 @@ extension Fault: Formed {
             "dns", "Makes the DNS servers of agents fail", agents, .choice("answers", "The answer to every DNS query."),
             make: { .dns($0, $1) }
         ) { if case .dns(let agents, let trouble) = $0 { (agents, trouble) } else { nil } },
+        Form("recover", "Restarts servers with a peers.json that lists only them", agents, make: { .recover($0) }) {
+            if case .recover(let agents) = $0 { agents } else { nil }
+        },
     ]
 
     private static let instanceForms: [Form<Fault>] = [

@@ -25,6 +25,20 @@ struct AgentIdentity: Sendable {
     /// The first HTTP address that the agent listens on, as `host:port`.
     var httpAddress = ""
     var release: ConsulRelease
+    var nameClaim = NameClaim.holds
+
+    /// Whether the members know an agent under its node name, which an agent of another process may have, too.
+    enum NameClaim: Int, Sendable {
+        case holds
+        /// The members ignore the agent until the name's holder has left, or has been failed for some time.
+        case waits
+        /// The members ignore the agent until it restarts. Client agents vote on a conflict, and the loser stops its
+        /// gossip (serf's `resolveNodeConflict`). Servers don't.
+        case lost
+    }
+
+    /// True if the cluster takes both for the same node.
+    func isSameNode(as other: AgentIdentity) -> Bool { nodeName == other.nodeName && datacenter == other.datacenter }
 
     /// Changes a client agent's address to one that no other agent has.
     mutating func move() {

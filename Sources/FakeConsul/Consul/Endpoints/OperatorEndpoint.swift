@@ -138,10 +138,12 @@ extension Cluster {
         let state = autopilotState(of: server)
         let leader = server.raft.leader.flatMap { group.server($0)?.address }
         return group.servers.map { member in
-            let peer = serverAgents.first { peer in
+            let owners = serverAgents.filter { peer in
                 peer.identity.datacenter == agent.identity.datacenter && peer.identity.serverAddress == member.address
                     && memberStatus(of: peer, seenBy: agent) != .none
             }
+            // A new server may have the address of a dead one.
+            let peer = owners.first { memberStatus(of: $0, seenBy: agent) == .alive } ?? owners.first
             return [
                 "ID": member.id.name, "Node": peer?.identity.nodeName ?? "(unknown)", "Address": member.address,
                 "Leader": member.address == leader, "ProtocolVersion": peer == nil ? "unknown" : "3",

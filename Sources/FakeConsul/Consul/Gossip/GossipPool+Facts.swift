@@ -293,6 +293,29 @@ extension GossipPool {
         return true
     }
 
+    /// Returns true if an observer would accept another address for a member's name.
+    func acceptsNewAddress(of member: Int, seenBy observer: Int, at now: Instant) -> Bool {
+        switch status(of: member, seenBy: observer) {
+        case .none, .left: participants[observer].knowsCircle
+        case .failed: participants[observer].views[member].map { now - $0.since >= timings.reclaimTime } ?? false
+        case .alive, .leaving: false
+        }
+    }
+
+    /// Announces a member that the others have ignored so far.
+    mutating func accept(_ member: Int, at now: Instant) {
+        guard isKnown(member) else { return }
+        formComponents()
+        for observer in circle(of: member).members where observer != member && canTalk(observer, member) {
+            if status(of: member, seenBy: observer) == .alive {
+                tell(.alive, of: member, to: observer)
+            } else {
+                set(.alive, of: member, seenBy: observer, at: now)
+            }
+        }
+        reconcile(at: now)
+    }
+
     /// A member exchanges its state with another one at regular times, the first of which is random.
     private mutating func scheduleClaim(of member: Int, at now: Instant) {
         let interval = GossipTimings.exchangeInterval(members: circle(of: member).members.count)

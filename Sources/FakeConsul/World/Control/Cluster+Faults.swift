@@ -104,6 +104,9 @@ extension Cluster {
             }
         case .resume: for number in fault.agents { release(number, from: \.freezes) }
         case .transferLeadership: break
+        case .recover:
+            for number in fault.agents { endFaults(thatStop: number) }
+            recover(fault.agents.map { agents[$0] })
         case .scale(let service, let count): scale(service, to: count)
         default:
             precondition(!fault.fault.isMomentary, "nothing carries out \(fault.fault.kind)")
@@ -255,6 +258,8 @@ extension Cluster {
                 throw FaultRefusal("\(name(of: number)) cannot crash: it is not running")
             case .pause where isDead, .leave where isDead:
                 throw FaultRefusal("\(name(of: number)) cannot \(fault.kind): it is not running")
+            case .recover where agents[number].server?.raft.log.isEmpty != false:
+                throw FaultRefusal("\(name(of: number)) cannot be recovered: it has no Raft data")
             case .leave where links[MachineID(number)] == .frozen:
                 throw FaultRefusal("\(name(of: number)) cannot leave: it is paused")
             default: break

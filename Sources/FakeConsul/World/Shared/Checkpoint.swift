@@ -21,6 +21,7 @@ struct Checkpoint: BinaryRecord {
     var time = Instant(nanoseconds: 0), readyAt = Instant(nanoseconds: 0)
     var agents: [AgentCheckpoint] = []
     var processes: [String: [Int]] = [:]
+    var launches: [String: Instant] = [:]
     var federations: [String: String] = [:]
     var eventClocks: [String: UInt64] = [:]
     /// The gossip pools by datacenter, and the pool of all servers.
@@ -35,7 +36,7 @@ struct Checkpoint: BinaryRecord {
         io(&agents)
         io(&processes, &federations, &eventClocks)
         io(&lan, &wan, &queries)
-        io(&lastProbe, &lastFault)
+        io(&lastProbe, &lastFault, &launches)
     }
 }
 

@@ -100,12 +100,16 @@ extension RaftMessage: BinaryCodable where Command: BinaryCodable {
 
 /// A process that introduces itself to others.
 struct PeerHello: BinaryRecord, Equatable {
-    /// The name of its agent, which is unique in a cluster.
+    /// Identifies the process, also after a restart: its agent's node name, datacenter and address. Node names alone
+    /// can repeat, in another datacenter or by mistake.
     var name = ""
+    var nodeName = ""
     /// The address at which other processes reach it: `ip:port`.
     var address = ""
-    /// The real time at which it started.
+    /// The real time at which it last began to enter a world.
     var start = Instant(nanoseconds: 0)
+    /// The real time at which the operating system started it.
+    var launchedAt = Instant(nanoseconds: 0)
     var version = ProjectVersion.number
     var datacenter = ""
     /// A datacenter of the federation to which its own one belongs.
@@ -121,7 +125,7 @@ struct PeerHello: BinaryRecord, Equatable {
     mutating func fields(_ io: inout some BinaryFields) {
         io(&name, &address, &start)
         io(&version, &datacenter, &federation)
-        io(&purpose)
+        io(&purpose, &nodeName, &launchedAt)
         io(&key, &company, &since)
     }
 
@@ -131,18 +135,34 @@ struct PeerHello: BinaryRecord, Equatable {
     }
 }
 
+extension PeerHello {
+    /// Describes a new process, which has a world of its own.
+    init(_ identity: AgentIdentity, startingAt now: Instant) {
+        nodeName = identity.nodeName
+        address = "\(identity.address):\(identity.serfLANPort)"
+        name = "\(nodeName).\(identity.datacenter)@\(address)"
+        datacenter = identity.datacenter
+        federation = identity.datacenter
+        start = now
+        launchedAt = now
+        since = now
+    }
+}
+
 extension MeetingPurpose: BinaryCodable {}
+extension AgentIdentity.NameClaim: BinaryCodable {}
 
 /// An agent that a process brings into a shared world, with the data of its last process.
 struct AgentRecord: BinaryRecord {
     var configuration = ConfigurationRecord()
     private(set) var nodeID = ""
     private var httpAddress = ""
+    private var nameClaim = AgentIdentity.NameClaim.holds
     var data = AgentData()
 
     mutating func fields(_ io: inout some BinaryFields) {
         io(&configuration, &nodeID, &httpAddress)
-        io(&data)
+        io(&nameClaim, &data)
     }
 
     /// The agent's plan, as on the first start of its process.
@@ -151,6 +171,7 @@ struct AgentRecord: BinaryRecord {
         var plan = AgentPlan(configuration, drawnNodeID: nodeID)
         plan.name = plan.identity.nodeName
         plan.identity.httpAddress = httpAddress
+        plan.identity.nameClaim = nameClaim
         plan.registrations = data.files
         if plan.identity.isServer { plan.durable = try data.durable() }
         return plan
@@ -162,6 +183,7 @@ extension AgentRecord {
         configuration = ConfigurationRecord(agent.configuration)
         nodeID = agent.identity.nodeID
         httpAddress = agent.identity.httpAddress
+        nameClaim = agent.identity.nameClaim
     }
 
     /// The agent as a new process of it would find it.

@@ -156,6 +156,8 @@ enum SharingEffect {
 struct ProcessState {
     /// True if the process has a server, and thus a vote.
     var hasServer = false
+    /// True if the process must do without a vote: its agent is leaving, or another one holds the agent's name.
+    var isRetired = false
     var isRunning = true
     /// True if its agents are frozen because it hangs.
     var isHung = false

@@ -12,7 +12,7 @@ extension Sharing {
     mutating func connect(to process: PeerHello) {
         let isKnown = contacts.contains { ($0.hello?.name ?? $0.expected) == process.name }
         let isPlanned = effects.contains { if case .connect(process) = $0 { true } else { false } }
-        if !isKnown, !isPlanned, process.address != own.address { emit(.connect(to: process)) }
+        if !isKnown, !isPlanned, process.address != own.address, !isReplaced(process) { emit(.connect(to: process)) }
     }
 
     mutating func close(_ link: LinkID) {
@@ -34,8 +34,15 @@ extension Sharing {
     /// Returns true if nobody listens at a process's address any more, if only its successor does, which knows nothing
     /// yet, or if it has moved to another world.
     func hasEnded(_ process: PeerHello) -> Bool {
+        if isReplaced(process) { return true }
         guard let present = contact(process.name)?.hello else { return failures[process.name, default: 0] >= 2 }
         return present.start > process.start || present.since != own.since
+    }
+
+    /// Returns true if a process with another name has taken over a process's address.
+    func isReplaced(_ process: PeerHello) -> Bool {
+        guard process.name != own.name, contact(process.name) == nil else { return false }
+        return process.address == own.address || contacts.contains { $0.hello?.address == process.address }
     }
 
     // MARK: Greetings
@@ -76,7 +83,7 @@ extension Sharing {
 
     private mutating func met(_ other: PeerHello, _ position: Int) {
         let link = contacts[position].id
-        if let reason = refusal(of: other) {
+        if let reason = refusal(of: other, expecting: contacts[position].expected) {
             emit(.send(.refusal(reason), over: link))
             return emit(.refused(other, reason, over: link))
         }
@@ -107,22 +114,26 @@ extension Sharing {
     }
 
     /// Returns the reason why this process cannot share a world with another one, or nil if it can.
-    private func refusal(of other: PeerHello) -> String? {
+    ///
+    /// - Parameter expected: the known process to which this one has opened the connection, if any. All processes of a
+    ///   world call each other at the LAN port, so the greeting from there says nothing about the contact's purpose.
+    private func refusal(of other: PeerHello, expecting expected: String?) -> String? {
         if other.version != own.version {
-            return "\(other.name) runs fake-consul \(other.version), and \(own.name) runs \(own.version)"
-        }
-        if other.purpose != .peering, other.key != own.key {
-            return "\(other.name) and \(own.name) have different 'encrypt' keys"
+            return "\(other.nodeName) runs fake-consul \(other.version), and \(own.nodeName) runs \(own.version)"
         }
         let isSameDatacenter = other.datacenter == own.datacenter
+        // The other process knows the purpose, and compares the keys unless the clusters are only peered.
+        if expected != nil, !isSameDatacenter { return nil }
+        if other.purpose != .peering, other.key != own.key {
+            return "\(other.nodeName) and \(own.nodeName) have different 'encrypt' keys"
+        }
         if other.purpose == .lan, !isSameDatacenter {
-            return "Member '\(other.name)' part of wrong datacenter '\(other.datacenter)'"
+            return "Member '\(other.nodeName)' part of wrong datacenter '\(other.datacenter)'"
         }
         if other.purpose == .peering, isSameDatacenter {
             return "processes can only peer clusters with different datacenter names, and both are '\(own.datacenter)'"
         }
-        let isOther = other.name == own.name && other.address != own.address
-        return isOther ? "two processes have the node name '\(own.name)'" : nil
+        return nil
     }
 
     // MARK: Moving to another world
@@ -138,7 +149,7 @@ extension Sharing {
         }
         guard let better, let other = better.hello else { return }
         (own.company, own.since) = (min(other.company, 1 << 32) + 1, other.since)
-        own.federation = other.purpose == .wan ? other.datacenter : own.datacenter
+        if other.purpose == .wan { own.federation = other.datacenter }
         for old in contacts where old.hello != nil && old.id != better.id { close(old.id) }
         leaveWorld(guide: other)
         introduceAgain()

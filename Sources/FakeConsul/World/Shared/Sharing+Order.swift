@@ -50,8 +50,9 @@ extension Sharing {
     mutating func received(_ entry: SharedEntry, from sender: PeerHello, over link: LinkID) {
         guard let event = try? SharedEvent(binaryForm: entry.event) else { return close(link) }
         switch event {
-        case .fact(.joined):
+        case .fact(.joined(let process, _)):
             if case .alone = phase { found() }
+            endPredecessors(of: process)
             // The process would have to repeat all events.
             if order.newBytes > max(Self.bytesToRepeat, order.snapshot?.world.count ?? 0) { append(.checkpoint) }
             guard case .entering(var way) = phase else { return submit(entry) }
@@ -59,6 +60,18 @@ extension Sharing {
             phase = .entering(way)
         case .world, .continued, .time, .checkpoint, .fact(.checkpoint): close(link)
         case .fact, .reset: if leads, sender.since == own.since, entry.sender == sender.name { submit(entry) }
+        }
+    }
+
+    /// Reports the end of processes that had a new one's node name at another address, and have lost their connection.
+    /// If such an address no longer exists, attempts to connect take long to fail, and the new agent would count as a
+    /// duplicate meanwhile.
+    private mutating func endPredecessors(of process: PeerHello) {
+        for other in order.processes where other.nodeName == process.nodeName && other.name != process.name {
+            guard other.datacenter == process.datacenter, order.members[other.name]?.hasEnded == false,
+                contact(other.name) == nil, failures[other.name] != nil
+            else { continue }
+            append(.fact(.ended(process: other.name)))
         }
     }
 
@@ -272,7 +285,7 @@ extension Sharing {
         case .restore(let snapshot) where order.applied < snapshot.index:
             if let mark { returnToOthers(mark) } else { loadSnapshot() }
         // An event of an earlier leadership may be lost.
-        case .became(.leader, _): order.isTimeUnderWay = false
+        case .became(.leader, _), .leadershipTransferEnded: order.isTimeUnderWay = false
         case .leaderChanged(nil): order.leaderlessSince = now
         case .leaderChanged(_?):
             order.leaderlessSince = nil

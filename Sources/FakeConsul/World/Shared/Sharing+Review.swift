@@ -27,7 +27,7 @@ extension Sharing {
         switch phase {
         case .alone, .returning: break
         case .entering(let way): review(way)
-        case .member, .cutOff: reviewLeadership()
+        case .member, .cutOff: reviewLeadership(processes)
         }
         reviewOthers(processes)
         // Events come after the news of processes that have ended, because they may concern these.
@@ -47,6 +47,17 @@ extension Sharing {
             // The world may not know a process yet that has just joined.
             if let state = processes[process.name] { review(process, state) }
         }
+        if processes[own.name]?.isRetired == true { handOverLeadership(processes) }
+    }
+
+    /// Lets another process lead, which then takes this one's vote away.
+    private mutating func handOverLeadership(_ processes: [String: ProcessState]) {
+        let successor = order.voters.first { name in
+            guard let state = processes[name], contact(name) != nil else { return false }
+            return state.isRunning && !state.isHung && !state.isRetired
+        }
+        guard let successor, order.raft.canChangeMembership else { return }
+        tell { try? $0.transferLeadership(to: ServerID(successor)) }
     }
 
     private mutating func failLateRequests() {
@@ -83,14 +94,11 @@ extension Sharing {
         introduceAgain()
     }
 
-    private mutating func reviewLeadership() {
+    private mutating func reviewLeadership(_ processes: [String: ProcessState]) {
         guard let since = order.leaderlessSince else { return }
         for process in order.processes where process.name != own.name { connect(to: process) }
-        let haveVotersEnded = order.voters.allSatisfy { name in
-            name == own.name || order.members[name].map { hasEnded($0.hello) } ?? true
-        }
-        if haveVotersEnded, now - since > Self.mourning {
-            goOnAlone()
+        if mustTakeOver, now - since > Self.mourning {
+            goOnAlone(processes)
         } else if case .member(let mark) = phase, now - since > Self.loneliness {
             failAnswers()
             phase = .cutOff(mark: mark)
@@ -104,14 +112,38 @@ extension Sharing {
         }
     }
 
+    /// True if all other voters have ended.
+    ///
+    /// Also true for the first remaining voter if half of them have ended, but a datacenter still has its quorum. Once
+    /// that voter has a new world, it counts as ended for the rest, so these follow one after the other. Their servers
+    /// restart on the way, which is not worth it unless they can elect a leader.
+    private var mustTakeOver: Bool {
+        let voters = order.voters
+        let remaining = voters.filter { name in
+            name == own.name || order.members[name].map { !hasEnded($0.hello) } ?? false
+        }
+        if remaining.allSatisfy({ $0 == own.name }) { return true }
+        guard remaining.count <= voters.count / 2, remaining.min() == own.name else { return false }
+        return remaining.contains { name in
+            let datacenter = order.members[name]?.hello.datacenter
+            let local = voters.filter { order.members[$0]?.hello.datacenter == datacenter }
+            return local.count(where: remaining.contains) > local.count / 2
+        }
+    }
+
     /// Takes the world over from processes that have ended. If they live after all, their world is another one.
-    private mutating func goOnAlone() {
-        // Clients' requests wait until the others' agents have ended here, because an agent may live in one world only.
+    private mutating func goOnAlone(_ processes: [String: ProcessState]) {
+        // Clients' requests wait until the others' agents have ended here, because a server may live in one world only.
         let waiting = outbox.items.takeAll()
         failAnswers()
-        tell { [own] in $0.recoverAlone(address: own.address) }
+        tell { [own] in $0.recoverAlone(address: own.name) }
         append(.continued(since: now))
-        for process in order.processes where process.name != own.name { append(.fact(.ended(process: process.name))) }
+        for process in order.processes where process.name != own.name {
+            // A client agent decides nothing, so it can keep its memory until its process follows.
+            let isConnected = contact(process.name)?.hello?.launchedAt == process.launchedAt
+            if isConnected, processes[process.name]?.hasServer == false { continue }
+            append(.fact(.ended(process: process.name)))
+        }
         // Some may have been in the order already, and take effect with it.
         outbox.items = waiting.filter { $0.number > lastNumber }
         submitAgain()
@@ -121,10 +153,8 @@ extension Sharing {
     private mutating func review(_ process: PeerHello, _ state: ProcessState) {
         let id = ServerID(process.name), isThere = contact(process.name) != nil
         let hasLeft = !isThere && state.hasLeft
-        if order.raft.canChangeMembership, order.raft.membership.latest.contains(id) ? hasLeft : isThere {
-            let addition: MembershipChange =
-                state.hasServer ? .addVoter(id, address: process.address) : .addNonvoter(id, address: process.address)
-            tell { _ = try? $0.changeMembership(hasLeft ? .remove(id) : addition) }
+        if order.raft.canChangeMembership, let change = membershipChange(for: process, state) {
+            tell { _ = try? $0.changeMembership(change) }
         }
         // After a hang of this process, the others' answers may still wait in their connections.
         if let position = order.raft.position(of: id), isThere, state.isRunning, now - wokeAt >= Self.reviewInterval {
@@ -134,6 +164,23 @@ extension Sharing {
         if isThere || hasLeft { return }
         connect(to: process)
         if state.isRunning, hasEnded(process) { append(.fact(.ended(process: process.name))) }
+    }
+
+    /// Returns the change that the Raft group needs for a process, if any. The name serves as the address, because
+    /// Raft rejects two members with one address.
+    private func membershipChange(for process: PeerHello, _ state: ProcessState) -> MembershipChange? {
+        let id = ServerID(process.name)
+        let member = order.raft.membership.latest.server(id)
+        guard contact(process.name) != nil else {
+            return member != nil && (state.hasLeft || isReplaced(process)) ? .remove(id) : nil
+        }
+        let mayVote = state.hasServer && !state.isRetired
+        guard let member else {
+            return mayVote ? .addVoter(id, address: process.name) : .addNonvoter(id, address: process.name)
+        }
+        // Processes that leave give up their votes in time, so that the others keep a quorum.
+        if member.suffrage == .voter { return state.isRetired ? .demoteVoter(id) : nil }
+        return mayVote && state.isRunning ? .addVoter(id, address: process.name) : nil
     }
 
     // MARK: Answers to writes

@@ -158,7 +158,7 @@ struct Sharing {
     /// Makes this process's world the first shared one.
     mutating func found() {
         leaveWorld(guide: nil)
-        let member = RaftServer(suffrage: .voter, id: ServerID(own.name), address: own.address)
+        let member = RaftServer(suffrage: .voter, id: ServerID(own.name), address: own.name)
         tell { try? $0.bootstrap(RaftConfiguration(servers: [member])) }
         tell { $0.standIfAlone() }
         append(.world(seed: seed))

@@ -23,7 +23,7 @@ extension World {
         let gossip = cluster.gossip, deadlines = cluster.machines.deadlines
         var seeds = cluster.random.fork("checkpoint")
         var saved = Checkpoint(
-            seed: seeds.next(), time: cluster.now, readyAt: readyAt, processes: processes,
+            seed: seeds.next(), time: cluster.now, readyAt: readyAt, processes: processes, launches: launches,
             federations: gossip.federations, eventClocks: gossip.eventClocks,
             lan: gossip.lan.compactMapValues(\.checkpoint), lastProbe: cluster.probes.lastNumber,
             lastFault: cluster.faults.lastNumber)
@@ -65,6 +65,7 @@ extension World {
         new.effects = old.effects + probes.map(Effect.cancelProbe) + new.effects
         new.readDataFile = old.readDataFile
         (readyAt, processes) = (saved.readyAt, saved.processes)
+        launches = saved.launches
         replace(new)
         for query in saved.queries {
             guard let request = query.request, new.agents.indices.contains(query.agent) else { continue }
@@ -147,6 +148,7 @@ extension Cluster {
             record.configuration.release = record.configuration.release ?? ConsulRelease(agent.release)
             var plan = try record.plan()
             (plan.registrations, plan.isResumed) = (LocalFiles(), true)
+            plan.name = unusedName(for: plan.identity)
             plan.registrations[.data] = agent.record.data.files[.data]
             start(plan)
         }

@@ -30,19 +30,55 @@ extension World {
         if divert(.joined(process: process, records)) { return }
         cluster.gossip.federate(process.datacenter, with: process.federation)
         var numbers: [Int] = []
-        for record in records {
-            let plan = try record.plan()
-            let known = cluster.agents.first { $0.identity.isSameNode(as: plan.identity) }
-            if let known { comeBack(known, as: plan, in: process) } else { cluster.start(plan) }
-            let agent = known ?? cluster.agents[cluster.agents.count - 1]
-            // The agent is new in this world, but its process is older.
-            if plan.isRestarted { agent.server?.autopilot.startedAt = min(process.start, cluster.now) }
-            numbers.append(agent.number)
-        }
+        for record in records { numbers.append(admit(try record.plan(), of: process).number) }
         processes[process.name] = numbers
+        launches[process.name] = process.launchedAt
         syncSoon(numbers)
         cluster.topologyChanged()
         cluster.settle()
+    }
+
+    /// Starts an agent of a process, or finds it among the known ones.
+    private func admit(_ plan: AgentPlan, of process: PeerHello) -> Agent {
+        var plan = plan
+        let own = (processes[process.name] ?? []).map { cluster.agents[$0] }
+        var known = own.first { $0.identity.isSameNode(as: plan.identity) }
+        if let known, canContinue(known, in: process) {
+            if !known.faults.isFrozen { cluster.thaw(known) }
+            return known
+        }
+        var rival: Agent?
+        if let holder = cluster.nameHolder(for: plan.identity) {
+            if holder === known {
+                plan.identity.nameClaim = .holds
+            } else if plan.identity.nameClaim == .holds, known == nil, cluster.hasProcessEnded(holder) {
+                // The agent has moved to another address.
+                processes = processes.mapValues { $0.filter { $0 != holder.number } }
+                known = holder
+            } else if plan.identity.nameClaim == .holds {
+                let losesVote = !plan.identity.isServer && cluster.links[holder.machine] == .running
+                plan.identity.nameClaim = losesVote ? .lost : .waits
+                rival = holder
+            }
+        }
+        if let known {
+            comeBack(known, as: plan, in: process)
+        } else {
+            plan.name = cluster.unusedName(for: plan.identity)
+            cluster.start(plan)
+        }
+        let agent = known ?? cluster.agents[cluster.agents.count - 1]
+        if let rival { cluster.logNameConflict(of: agent, with: rival) }
+        // The agent is new in this world, but its process is older.
+        if plan.isRestarted { agent.server?.autopilot.startedAt = min(process.start, cluster.now) }
+        return agent
+    }
+
+    /// Returns true if a client agent needs no restart, because only its process's place in the world is new. An agent
+    /// that waits for its process to finish some work would wait for ever.
+    private func canContinue(_ agent: Agent, in process: PeerHello) -> Bool {
+        agent.server == nil && cluster.links[agent.machine] != .dead && launches[process.name] == process.launchedAt
+            && agent.streams.isEmpty && !cluster.requests.awaitsReports
     }
 
     private func comeBack(_ agent: Agent, as plan: AgentPlan, in process: PeerHello) {
@@ -53,7 +89,13 @@ extension World {
         let isRolledBack =
             isSame && agent.disk.file(LogFormat.mark) == nil && plan.registrations.file(LogFormat.mark) != nil
         cluster.crash(agent)
-        agent.server?.takeNewerData(of: plan, since: readyAt)
+        let recovery = plan.registrations.file(PeersFile.markName)
+        if let recovery, recovery != agent.disk.file(PeersFile.markName), let state = plan.durable {
+            agent.server?.take(state)
+            agent.disk.carryOut(.write(.data, id: PeersFile.markName, recovery))
+        } else {
+            agent.server?.takeNewerData(of: plan, since: readyAt)
+        }
         agent.configuration = plan.configuration
         agent.identity = plan.identity
         cluster.restart(agent, wipingData: !plan.isRestarted && !isRolledBack, hasNewID: !isSame)
@@ -98,6 +140,27 @@ extension World {
         }
     }
 
+    /// Returns the state of a process's agents.
+    ///
+    /// - Parameter observer: an agent of the process that asks; nil while that has none.
+    func state(of process: String, seenBy observer: Agent?) -> ProcessState {
+        let agents = (processes[process] ?? []).map { cluster.agents[$0] }
+        var state = ProcessState()
+        state.hasServer = agents.contains { $0.identity.isServer }
+        state.isRetired = agents.contains { agent in
+            agent.identity.nameClaim != .holds
+                || [.leaving, .left].contains(cluster.memberStatus(of: agent, seenBy: agent))
+        }
+        state.isRunning = agents.contains { cluster.links[$0.machine] != .dead }
+        state.isHung = agents.contains { cluster.links[$0.machine] == .frozen && !$0.faults.isFrozen }
+        guard let observer else { return state }
+        state.hasLeft = agents.allSatisfy { agent in
+            let isReplaced = agent.identity.nameClaim != .holds && cluster.hasProcessEnded(agent)
+            return isReplaced || cluster.memberStatus(of: agent, seenBy: observer) == .left
+        }
+        return state
+    }
+
     /// Returns the process whose server leads a datacenter.
     func leader(of datacenter: String) -> String? {
         guard let leader = cluster.leader(of: datacenter)?.number else { return nil }
@@ -113,11 +176,6 @@ extension World {
     }
 }
 
-extension AgentIdentity {
-    /// True if the cluster takes both for the same node.
-    func isSameNode(as other: AgentIdentity) -> Bool { nodeName == other.nodeName && datacenter == other.datacenter }
-}
-
 extension Server {
     /// Takes over what a process has stored beyond this copy of its server, while the others could not reach it.
     /// Older data than this world is ignored, because it comes from before a reset.
@@ -125,6 +183,11 @@ extension Server {
         guard let state = plan.durable, state.raft.log.lastIndex > raft.log.lastIndex,
             let last = state.raft.log.heldEntries.last, last.proposedAt >= start
         else { return }
+        take(state)
+    }
+
+    /// Replaces the data from which the server's next process starts.
+    fileprivate func take(_ state: DurableState) {
         (raft.term, raft.votedFor, raft.log) = (state.raft.term, state.raft.votedFor, state.raft.log)
         snapshotState = state.state
     }

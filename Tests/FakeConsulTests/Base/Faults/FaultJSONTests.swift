@@ -13,6 +13,7 @@ struct FaultJSONTests {
         (#"{"kind":"restart","selector":"c1","new_address":true}"#, Injection(.restart("c1", atNewAddress: true))),
         (#"{"kind":"pause","selector":"followers@dc2"}"#, Injection(.pause(.followers.in("dc2")))),
         (#"{"kind":"resume","selector":"all"}"#, Injection(.resume(.all))),
+        (#"{"kind":"recover","selector":"s1"}"#, Injection(.recover("s1"))),
         (#"{"kind":"leave","selector":"c1"}"#, Injection(.leave("c1"))),
         (
             #"{"kind":"partition","groups":[["leader"],["followers","clients"]],"for":"1m0s"}"#,

@@ -141,16 +141,24 @@ extension Cluster {
     }
 
     /// Tells the pools which members each agent ignores, because their addresses are not in its allowed networks
-    /// (`serf_lan_allowed_cidrs`, `serf_wan_allowed_cidrs`). They still see the agent, and can call it.
-    private func noteStrangers(after started: [Agent]) {
-        let areKnown = !gossip.wan.strangers.isEmpty || gossip.lan.values.contains { !$0.strangers.isEmpty }
+    /// (`serf_lan_allowed_cidrs`, `serf_wan_allowed_cidrs`), or because another agent holds their name. They still see
+    /// the agent, and can call it.
+    func noteStrangers(after started: [Agent]) {
+        let duplicates = requests.meetsProcesses ? agents.filter { $0.identity.nameClaim != .holds } : []
+        let areKnown =
+            !duplicates.isEmpty || !gossip.wan.strangers.isEmpty || gossip.lan.values.contains { !$0.strangers.isEmpty }
         for observer in areKnown ? agents : started {
             let settings = observer.configuration.join
             if settings.lanAllowed == nil, settings.wanAllowed == nil, !areKnown { continue }
+            var conflicting = duplicates
+            if observer.identity.nameClaim != .holds {
+                conflicting += agents.filter { $0.identity.isSameNode(as: observer.identity) }
+            }
+            let ignored = Set(conflicting.map(\.number)).subtracting([observer.number])
             for (wan, allowed) in [(false, settings.lanAllowed ?? []), (true, settings.wanAllowed ?? [])] {
                 let pool = wan ? gossip.wan : gossip.lan[observer.identity.datacenter]
                 let known = pool?.strangers[observer.number] ?? []
-                if allowed.isEmpty, known.isEmpty { continue }
+                if allowed.isEmpty, known.isEmpty, ignored.isEmpty { continue }
                 let strangers =
                     allowed.isEmpty
                     ? []
@@ -161,9 +169,9 @@ extension Cluster {
                     }
                 let numbers = Set(strangers.map(\.number))
                 if wan {
-                    gossip.inWAN { $0.strangers[observer.number] = numbers }
+                    gossip.inWAN { $0.strangers[observer.number] = numbers.union(ignored) }
                 } else {
-                    gossip.inLAN(of: observer) { $0.strangers[observer.number] = numbers }
+                    gossip.inLAN(of: observer) { $0.strangers[observer.number] = numbers.union(ignored) }
                 }
                 for stranger in otherMembers(of: observer, wan: wan)
                 where numbers.contains(stranger.number) && !known.contains(stranger.number) {

@@ -25,7 +25,8 @@ extension Cluster {
         }
         let contact = listener(at: target, wan: wan)
         func fail(_ reason: String) { proceed("Failed to join \(target): \(reason)") }
-        if contact == nil, requests.meetsProcesses {
+        // A new process may listen where one has ended.
+        if requests.meetsProcesses, contact.map(hasProcessEnded) ?? true {
             let number = requests.awaitReport(at: agent.number) { reason in
                 guard let reason else { return proceed(nil) }
                 let isUnknown = reason.hasPrefix("lookup ")
@@ -66,14 +67,18 @@ extension Cluster {
         }
     }
 
-    /// Returns the agent that listens there for gossip.
+    /// Returns true if an agent is dead, and no fault is the reason. In a shared world, its real process has ended.
+    func hasProcessEnded(_ agent: Agent) -> Bool { links[agent.machine] == .dead && !agent.faults.isDown }
+
+    /// Returns the agent that listens there for gossip, or a dead one that did.
     private func listener(at target: String, wan: Bool) -> Agent? {
-        agents.first { other in
+        let owners = agents.filter { other in
             let identity = other.identity
             guard !wan || identity.isServer else { return false }
             if wan { return "\(identity.wanAddress):\(identity.serfWANPort)" == target }
             return "\(identity.address):\(identity.serfLANPort)" == target
         }
+        return owners.first { links[$0.machine] != .dead } ?? owners.last
     }
 
     /// Resolves an address to `ip:port`. Returns nil for unknown names: it only knows `localhost` and the agents.

@@ -49,6 +49,7 @@ extension Cluster {
         plan.identity = agent.identity
         plan.durable = durable
         plan.registrations = agent.disk
+        guard wipingData || ingestPeersFile(of: agent, into: &plan) else { return }
         let isDurable = agent.server?.isDurable ?? false
         let server = agent.identity.isServer ? makeServer(plan, random, isDurable: isDurable) : nil
         agent.beginProcess(server: server, random: random.fork("local"), at: now)

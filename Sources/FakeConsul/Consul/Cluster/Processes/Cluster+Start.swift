@@ -29,11 +29,16 @@ extension Cluster {
             log(.info, AgentLog.Line("agent", "Consul agent running!"), of: agent)
             loadKeyrings(of: agent, plan.registrations[.serf])
             agent.coordinates?.sendLater()
+            claimName(for: agent)
         }
         agent.metrics.joined("lan", at: now)
         guard let server = agent.server else { return }
         agent.metrics.joined("wan", at: now)
-        agentsByServerID[server.id] = agent.number
+        // A cloned server has the ID of the original, too.
+        if agent.identity.nameClaim == .holds || agentsByServerID[server.id] == nil {
+            agentsByServerID[server.id] = agent.number
+        }
+        for message in plan.peersFile?.messages ?? [] { log(.info, AgentLog.Line("agent.server", message), of: agent) }
         agent.metrics.count(.raftStateFollower, at: now)
         beginLog(of: agent, server, plan)
         tell(agent) { $0.start() }
@@ -55,7 +60,7 @@ extension Cluster {
         // With `-dev`, the first election is over before anybody reads metrics.
         let election = logFormat(of: agent) == nil ? nil : server.raft.deadlines[.heartbeatTimeout]
         server.expiryGauge = ExpiryGauge(startedAt: now, election: election.map { $0 - now } ?? .zero)
-        if plan.isRestarted, !plan.isResumed, !plan.configuration.simulation.startsCold {
+        if plan.isRestarted, !plan.isResumed, !plan.startsFromRecovery, !plan.configuration.simulation.startsCold {
             tell(agent) { $0.standIfAlone() }
         }
     }

@@ -10,6 +10,7 @@ import LibC
 /// | `services/`, `checks/`, `checks/state/` | registrations at the agent, in Consul's format |
 /// | `serf/` | the keys for gossip encryption and the known members, in Consul's format |
 /// | `raft/` | a server's log and snapshot, in our own format; see `RaftFiles` |
+/// | `raft/peers.json`, `raft/peers.info` | for a recovery, as in Consul; see `PeersFile` |
 final class DataDirectory {
     let path: String
     private var raft: RaftFiles?
@@ -29,6 +30,28 @@ final class DataDirectory {
         let state = try files.open()
         raft = files
         return state
+    }
+
+    /// Recovers a server with the file `peers.json`, if an operator has left one, and deletes that file.
+    ///
+    /// - Parameter plan: the server's plan, with the data of this directory.
+    /// - Throws: Consul's error if the file is invalid, or if there is nothing to recover. Then the file stays.
+    func ingestPeersFile(into plan: inout AgentPlan) throws(IOError) {
+        let file = try read(PeersFile.name)
+        let isFirstStart = try read(PeersFile.infoName) == nil
+        if isFirstStart { try carryOut(.write(.data, id: PeersFile.infoName, Array(PeersFile.info.utf8))) }
+        guard let file else { return }
+        if isFirstStart {
+            plan.peersFile = .ignored
+        } else {
+            let changes: (log: DurableChange, mark: LocalFile)
+            do throws(FormatError) { changes = try plan.recover(from: file) } catch {
+                throw IOError("Error starting agent: \(error.message)")
+            }
+            try keep(changes.log)
+            try carryOut(changes.mark)
+        }
+        try carryOut(.remove(.data, id: PeersFile.name))
     }
 
     /// The stored state of a real Consul, which we cannot read: its Raft log and snapshots.
@@ -95,7 +118,7 @@ final class DataDirectory {
     }
 
     /// The files outside those folders.
-    private static let kept = [AgentTokens.fileName, LogFormat.mark]
+    private static let kept = [AgentTokens.fileName, LogFormat.mark, PeersFile.markName]
 
     /// Returns the content of a file in the directory itself, or nil if there is no such file.
     func read(_ name: String) throws(IOError) -> [UInt8]? { try Files.read(path + "/" + name) }

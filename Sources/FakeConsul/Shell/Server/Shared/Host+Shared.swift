@@ -11,12 +11,8 @@ extension Host {
             throw IOError("an agent with instances cannot join other processes: add agents with -sim-clients instead")
         }
         guard plan.agents.count == 1, !plan.hasInstances else { return }
-        var own = PeerHello()
-        own.name = identity.nodeName
-        own.address = "\(identity.address):\(identity.serfLANPort)"
-        (own.datacenter, own.federation) = (identity.datacenter, identity.datacenter)
+        var own = PeerHello(identity, startingAt: loop.clock.now)
         own.key = configuration.encryption.key.isEmpty ? [] : SHA256.hash(Array(configuration.encryption.key.utf8))
-        (own.start, own.since) = (loop.clock.now, loop.clock.now)
         let sharing = SharingShell(self, own: own)
         let addresses = configuration.addresses
         var places = [
@@ -87,6 +83,7 @@ extension Host {
         if !ownAgents.isEmpty { sharing?.formerAgents = Array(ownAgents) }
         world = World(WorldPlan(agents: [], seed: seed, meetsProcesses: true, recording: plan.recording), now: time)
         sharing?.firstAgent = .max
+        sharing?.heldProbes = [:]
         restartStreams()
         clock = VirtualClock(outside: loop.clock.now, inside: max(time, now))
     }
@@ -97,6 +94,9 @@ extension Host {
         world.share = { [unowned sharing] in sharing.tell(.proposed(.fact($0))) }
         if sharing.mode == .repeating { return }
         acceptAllConnections()
+        // A client agent may have gone on in this world while its process was away.
+        startProbes(sharing.heldProbes)
+        sharing.heldProbes = [:]
         for waiting in http?.unanswered ?? [] { received(waiting.request, id: waiting.id, at: waiting.listener) }
         storeData()
     }
@@ -147,8 +147,13 @@ extension Host {
     /// Starts what an agent's process does outside the simulation, after a return to the others.
     func takeUpWork(_ probes: [ProbeID: Effect]) {
         acceptAllConnections()
-        for (id, effect) in probes where world.cluster.probes.agent(of: id) != nil { carryOut(effect) }
+        startProbes(probes)
         storeData()
+    }
+
+    /// Starts those probes of this process's agents that still have no result.
+    private func startProbes(_ probes: [ProbeID: Effect]) {
+        for (id, effect) in probes where world.cluster.probes.agent(of: id) != nil { carryOut(effect) }
     }
 
     // MARK: Running
@@ -191,10 +196,10 @@ extension Host {
     /// Returns the effect as it concerns this process, with the numbers that it uses, or nil if it does not.
     func ownPart(of effect: Effect) -> Effect? {
         guard let sharing, sharing.core.isShared else { return effect }
-        if sharing.mode == .repeating {
-            if case .probe(let id, _) = effect { sharing.heldProbes[id] = effect }
-            return nil
+        if case .probe(let id, _) = effect, sharing.mode == .repeating || ownAgents.isEmpty {
+            sharing.heldProbes[id] = effect
         }
+        if sharing.mode == .repeating { return nil }
         switch effect {
         case .respond(let id, let response):
             if let id = own(id) { return .respond(id, response) }

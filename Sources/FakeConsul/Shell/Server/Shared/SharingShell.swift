@@ -18,7 +18,7 @@ final class SharingShell {
     var firstAgent = 0
     /// This process's agents in the world before.
     var formerAgents: [Agent] = []
-    /// The health probes that run in the repeated world, but not here yet.
+    /// The health probes that run in a world that this process repeats or enters, but not here yet.
     var heldProbes: [ProbeID: Effect] = [:]
     /// The meetings of the last event that were not for this process. Those of an agent that has just joined may be:
     /// it belongs to its process only after that event.
@@ -107,16 +107,7 @@ final class SharingShell {
         tell(.reviewed(Dictionary(uniqueKeysWithValues: names.map { ($0, processState($0)) })))
     }
 
-    func processState(_ name: String) -> ProcessState {
-        let cluster = host.world.cluster, own = host.ownAgents.first
-        let agents = (host.world.processes[name] ?? []).map { cluster.agents[$0] }
-        return ProcessState(
-            hasServer: agents.contains { $0.identity.isServer },
-            isRunning: agents.contains { cluster.links[$0.machine] != .dead },
-            isHung: agents.contains { cluster.links[$0.machine] == .frozen && !$0.faults.isFrozen },
-            hasLeft: own.map { own in agents.allSatisfy { cluster.memberStatus(of: $0, seenBy: own) == .left } }
-                ?? false)
-    }
+    func processState(_ name: String) -> ProcessState { host.world.state(of: name, seenBy: host.ownAgents.first) }
 
     /// Lets time pass if something in the world is due, or a request can go on. Returns the time of the next event, if
     /// this process leads.

@@ -11,6 +11,8 @@ struct AgentPlan {
     var registrations = LocalFiles()
     /// True if the agent's process only moves to a new cluster that takes the place of its old one.
     var isResumed = false
+    /// What the server has done with a `peers.json` before this start; nil if there was none.
+    var peersFile: PeersFile.Outcome?
 
     /// True if the server keeps its log in BoltDB, and its data directory has no such log yet.
     var beginsBoltDB: Bool { configuration.logFormat == .boltDB && registrations.file(LogFormat.mark) == nil }

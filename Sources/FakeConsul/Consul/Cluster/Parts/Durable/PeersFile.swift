@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: MIT
+
+/// `raft/peers.json`, with which an operator sets the members of a Raft group that has lost its quorum. A server reads
+/// it when it starts (`consul agent/consul/server.go setupRaft`).
+enum PeersFile {
+    /// What a starting server has done with the file.
+    enum Outcome {
+        /// The server deleted the file unread, because this was its first start.
+        case ignored
+        case recovered
+
+        /// The lines for the server's log.
+        var messages: [String] {
+            switch self {
+            case .ignored: ["deleted peers.json file (see peers.info for details)"]
+            case .recovered:
+                [
+                    "found peers.json file, recovering Raft configuration...",
+                    "deleted peers.json file after successful recovery",
+                ]
+            }
+        }
+    }
+
+    /// The file's path in the data directory.
+    static let name = "raft/peers.json"
+    /// A file that a server writes at its first start. Without it, the server ignores `peers.json`.
+    static let infoName = "raft/peers.info"
+    /// A file of our own that identifies a server's last recovery. It tells other processes that their copy of the
+    /// server is obsolete, however long its log is.
+    static let markName = "raft/recovered"
+
+    static let info = """
+        To recover a cluster that has lost its quorum for good, stop all remaining servers. Put the same file peers.json
+        into this folder on each of them, and start them again. The file lists the remaining servers:
+
+        [{"id": "<the content of the file node-id>", "address": "10.1.0.1:8300", "non_voter": false}]
+
+        A server deletes peers.json after the recovery. Without peers.info, it deletes peers.json unread.
+
+        """
+
+    /// Returns the content of a file that lists these servers as voters.
+    static func listing(_ servers: [AgentIdentity]) -> [UInt8] {
+        let entries = servers.map {
+            JSONValue.object([("id", .string($0.nodeID)), ("address", .string($0.serverAddress))])
+        }
+        return JSONValue.array(entries).json
+    }
+
+    /// Reads the format of Raft protocol 3, which is the only one that Consul still runs.
+    static func configuration(in file: [UInt8]) throws(FormatError) -> RaftConfiguration {
+        let shape = JSONStruct.plain("raft.configEntry", unknownFields: .ignored)
+        let servers = try JSONObjectReader.readList(JSONParser.parse(file), type: "[]raft.configEntry", of: shape) {
+            entry in
+            let id = ServerID(entry.string("id", type: "raft.ServerID"))
+            let address = entry.string("address", type: "raft.ServerAddress")
+            return RaftServer(suffrage: entry.bool("non_voter") ? .nonvoter : .voter, id: id, address: address)
+        }
+        let configuration = RaftConfiguration(servers: servers)
+        do throws(RaftError) { try configuration.validate() } catch { throw FormatError(error.message) }
+        return configuration
+    }
+}
+
+extension AgentPlan {
+    /// Replaces the server's log with a snapshot that has the members of a `peers.json`. All entries take effect, also
+    /// those that were never committed (`hashicorp/raft RecoverCluster`).
+    ///
+    /// - Returns: the changes for the data directory.
+    /// - Throws: the error with which Consul refuses to start. Then nothing has changed.
+    mutating func recover(from file: [UInt8]) throws(FormatError) -> (log: DurableChange, mark: LocalFile) {
+        let prefix = "Failed to start Consul server: Failed to start Raft: "
+        let members: RaftConfiguration
+        do throws(FormatError) { members = try PeersFile.configuration(in: file) } catch {
+            throw FormatError(prefix + "recovery failed to parse peers.json: \(error.message)")
+        }
+        var state = durable ?? DurableState()
+        if losesLog { state.raft.log.truncate(from: state.raft.log.snapshotIndex + 1) }
+        guard !state.raft.log.isEmpty else {
+            let reason = "refused to recover cluster with no initial state, this is probably an operator error"
+            throw FormatError(prefix + "recovery failed: \(reason)")
+        }
+        let mark = SnapshotMark(
+            index: state.raft.log.lastIndex, term: state.raft.log.lastTerm, configuration: members,
+            configurationIndex: 1)
+        let snapshot = DurableSnapshot(mark: mark, state: applyingAllEntries(of: state))
+        state.raft.log.reset(to: mark)
+        state.state = snapshot.state
+        let description = "term \(mark.term), index \(mark.index): \(members.servers.map(\.goText).joined())\n"
+        let markFile = LocalFile.write(.data, id: PeersFile.markName, Array(description.utf8))
+        durable = state
+        registrations.carryOut(markFile)
+        peersFile = .recovered
+        return (.replace(snapshot: snapshot.binaryForm, records: state.raft.records(after: mark.index)), markFile)
+    }
+
+    private func applyingAllEntries(of state: DurableState) -> StateSnapshot {
+        let store = StateStore(identity.release)
+        if let range = IPNetwork(configuration.connect.virtualRangeV4) { store.virtualRange = range }
+        if let snapshot = state.state { store.restore(snapshot) }
+        for entry in state.raft.log.heldEntries where entry.index > state.raft.log.snapshotIndex {
+            guard case .command(let command) = entry.kind else { continue }
+            _ = store.apply(command, index: entry.index, at: entry.proposedAt)
+        }
+        // Consul's snapshots have no lock delays.
+        store.kv.lockDelays.ends = [:]
+        return store.snapshot
+    }
+
+    /// True if the server starts from a recovery, so that it waits for its heartbeat timeout even as the only voter.
+    /// A server that has moved to the world of other processes meanwhile is known by its log.
+    var startsFromRecovery: Bool {
+        guard let log = durable?.raft.log, registrations.file(PeersFile.markName) != nil else { return false }
+        return peersFile == .recovered || !bootstrapsAlone && log.lastIndex == log.snapshotIndex
+    }
+}

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: MIT
+
+/// Agents of several processes that have the same node name at different addresses.
+///
+/// The members keep the address that they know, and ignore the other agent. That agent still sees them, and can call
+/// the servers (memberlist's `aliveNode`).
+extension Cluster {
+    /// Returns the agent that the members know under an agent's node name.
+    func nameHolder(for identity: AgentIdentity) -> Agent? {
+        let candidates = (agentsByNode[CatalogKey.of(identity.nodeName)] ?? []).map { agents[$0] }
+        return candidates.first { $0.identity.isSameNode(as: identity) && $0.identity.nameClaim == .holds }
+    }
+
+    /// Returns a name for a new agent that selects no other agent: `s1`, `s1.dc2`, or `s1-2`.
+    func unusedName(for identity: AgentIdentity) -> String {
+        guard let first = agents.first(where: { $0.name == identity.nodeName }) else { return identity.nodeName }
+        let isRemote = first.identity.datacenter != identity.datacenter
+        let base = isRemote ? "\(identity.nodeName).\(identity.datacenter)" : identity.nodeName
+        var name = base
+        var count = 1
+        while agents.contains(where: { $0.name == name }) {
+            count += 1
+            name = "\(base)-\(count)"
+        }
+        return name
+    }
+
+    /// Logs that a new agent has the name of a member.
+    func logNameConflict(of agent: Agent, with holder: Agent) {
+        let name = agent.identity.nodeName
+        let known = holder.member.address.withPort(holder.member.port)
+        let new = agent.member.address.withPort(agent.member.port)
+        for observer in [agent] + otherMembers(of: agent, wan: false) {
+            let part = "agent.\(observer.kind).serf.lan"
+            guard observer === agent || observer === holder else {
+                let message = "serf: Name conflict for '\(name)' both \(known) and \(new) are claiming"
+                log(.warn, AgentLog.Line(part, message), of: observer)
+                continue
+            }
+            let message =
+                "serf: Node name conflicts with another node at \(observer === agent ? known : new). "
+                + "Names must be unique! (Resolution enabled: \(!observer.identity.isServer))"
+            log(.error, AgentLog.Line(part, message), of: observer)
+        }
+    }
+
+    /// Lets an ignored agent announce itself with each exchange of member lists, until the members accept it.
+    func claimName(for agent: Agent, after delay: Duration = .seconds(1)) {
+        guard agent.identity.nameClaim == .waits else { return }
+        later(delay, at: agent) { [unowned self] in
+            guard agent.identity.nameClaim == .waits else { return }
+            let holder = nameHolder(for: agent.identity)
+            if let holder, !hasLostName(holder, to: agent) {
+                let interval = GossipTimings.exchangeInterval(members: memberCount(seenBy: agent))
+                return claimName(for: agent, after: interval)
+            }
+            transferName(from: holder, to: agent)
+        }
+    }
+
+    private func hasLostName(_ holder: Agent, to agent: Agent) -> Bool {
+        let witness = gossipReach(of: agent).first { $0 !== holder && $0.identity.nameClaim == .holds }
+        guard let witness, let pool = gossip.lan[agent.identity.datacenter] else {
+            return links[holder.machine] == .dead
+        }
+        return !pool.canTalk(holder.number, witness.number)
+            && pool.acceptsNewAddress(of: holder.number, seenBy: witness.number, at: now)
+    }
+
+    private func transferName(from holder: Agent?, to agent: Agent) {
+        agent.identity.nameClaim = .holds
+        if let holder {
+            holder.identity.nameClaim = holder.identity.isServer ? .waits : .lost
+            for server in serverAgents { updateRemoteServers(of: server, after: holder, became: .none) }
+            claimName(for: holder)
+        }
+        if let server = agent.server {
+            agentsByServerID[server.id] = agent.number
+            // The leader may know this ID with the longer log of the former holder.
+            for leader in serverAgents where leader.isLeader && links[leader.machine] != .dead {
+                tell(leader) { $0.restartReplication(to: server.id) }
+            }
+        }
+        noteStrangers(after: agents)
+        gossip(of: agent) { $0.accept(agent.number, at: $1) }
+        if agent.identity.isServer { gossip(of: agent, wan: true) { $0.accept(agent.number, at: $1) } }
+    }
+}

@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: MIT
+
+@testable import FakeConsul
+
+extension SharingNetwork {
+    final class Process {
+        let name: String
+        let isServer: Bool
+        var core: Sharing
+        /// The agent of the process, in tests about its clients.
+        var host: SharedHost?
+        var isRunning = true
+        /// True while nothing reaches the process, not even time.
+        var hangs = false
+        var incarnation = 0
+        /// True while the process has no world for its clients.
+        var isWaiting = false
+        /// The events since the beginning of the present copy of the world.
+        var events: [String] = []
+        /// The agents that live in this copy, by process.
+        var living: [String: Bool] = [:]
+        /// True if the world's other processes had ended, and none has joined since.
+        var isLast = false
+        /// True while the process goes on alone, or repeats events.
+        var isAlone = false
+        /// True if it looks for the others until it finds one.
+        var joins = false
+        var wake: Instant?
+        var effects: [SharingEffect] = []
+        var isBusy = false
+
+        init(_ name: String, isServer: Bool, _ core: Sharing) {
+            (self.name, self.isServer, self.core) = (name, isServer, core)
+        }
+    }
+}
