@@ -68,7 +68,8 @@ struct Mutation: Sendable {
         .adding(#"config { performance { raft_multiplier = 5 } }"#, to: "one-way-partition"),
         .adding(#"config { performance { raft_multiplier = 10 } }"#, to: "power-loss"),
         .replacing(#"consistency = "stale""#, in: "quorum-loss", with: #"consistency = "default""#),
-        .replacing(#"recover = "s1""#, in: "quorum-recovery", with: #"restart = "s1""#),
+        .replacing(
+            #"recover = "s1""#, in: "quorum-recovery", with: #"restart = "s1" }  step { at = "60s"  recover = "s1""#),
         .replacing(#"rpc_rate      = 10"#, in: "rate-limited", with: #"rpc_rate      = 1000"#),
         .replacing(
             #"service = "web" }"#, in: "replaced-machine", with: #"service = "web"  habit = "registers once" }"#),
