@@ -69,6 +69,8 @@ struct Mutation: Sendable {
         .adding(#"step { at = "5s"  crash = "follower"  for = "40s" }"#, to: "one-way-partition"),
         .adding(#"step { at = "6s"  crash = "s1,s2"  for = "1m" }"#, to: "power-loss"),
         .replacing(#"consistency = "stale""#, in: "quorum-loss", with: #"consistency = "default""#),
+        .replacing(
+            #"recover = "s1""#, in: "quorum-recovery", with: #"restart = "s1" }  step { at = "60s"  recover = "s1""#),
         .replacing(#"rpc_rate      = 10"#, in: "rate-limited", with: #"rpc_rate      = 1000"#),
         .replacing(
             #"service = "web" }"#, in: "replaced-machine", with: #"service = "web"  habit = "registers once" }"#),

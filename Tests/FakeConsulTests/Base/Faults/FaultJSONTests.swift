@@ -16,6 +16,7 @@ struct FaultJSONTests {
             Injection(.restart("c1", graceful: true, down: .seconds(5)))
         ), (#"{"kind":"pause","selector":"followers@dc2"}"#, Injection(.pause(.followers.in("dc2")))),
         (#"{"kind":"resume","selector":"all"}"#, Injection(.resume(.all))),
+        (#"{"kind":"recover","selector":"s1"}"#, Injection(.recover("s1"))),
         (#"{"kind":"leave","selector":"c1"}"#, Injection(.leave("c1"))),
         (
             #"{"kind":"partition","groups":[["leader"],["followers","clients"]],"for":"1m0s"}"#,
