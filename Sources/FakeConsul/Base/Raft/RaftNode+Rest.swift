@@ -9,7 +9,7 @@
 // The owner of the nodes must do the following:
 // 1. If `leader.canRest(with: follower)` is true and the links between the two are flawless (`Links.isFlawless`), call
 //    `rest(with:)` on both nodes, each with the other's ID. A good time to check is when a leader's heartbeat timer
-//    fires.
+//    fires. Neither node may have a check of its contact due (`isContactCheckDue`).
 // 2. If this is no longer true because of something outside the nodes (a link changes, a process crashes, freezes or
 //    starts), call `wake(with:)` on both nodes, or on the remaining one, before anything else happens.
 // 3. Carry out `RaftEffect.endRest` at once. A node emits it for its resting partners when its role or its leader
@@ -24,6 +24,13 @@ extension RaftNode {
         let progress = followers[position]
         return !progress.lags(behind: log.lastIndex, committed: commitIndex) && follower.commitIndex == commitIndex
             && follower.log.lastIndex == log.lastIndex
+    }
+
+    /// Returns true if a timer that checks the contact with other nodes is about to fire, as after a freeze. Resting
+    /// would cancel it, and so hide the silence.
+    func isContactCheckDue(at now: Instant) -> Bool {
+        guard let deadline = deadlines[isLeader ? .leaderLease : .heartbeatTimeout] else { return false }
+        return deadline <= now
     }
 
     /// Starts resting with another node. Heartbeats between the two are implied from now on.

@@ -9,6 +9,8 @@ final class Machines {
         let machine: MachineID?
         /// True for a message in the network, for which a client's request may be waiting.
         var isMessage = false
+        /// True if the event runs before all other waiting events when its frozen process resumes.
+        var isTimer = false
         let run: () -> Void
         /// Called if the process ends while the event waits for it.
         var dropped: (() -> Void)?
@@ -62,6 +64,11 @@ final class Machines {
         -> EventID
     { queue.schedule(at: time, Event(machine: machine, run: run)) }
 
+    /// Schedules a timer of a process. A process that resumes fires its overdue timers before it reads its sockets.
+    @discardableResult func setTimer(at time: Instant, on machine: MachineID, _ run: @escaping () -> Void) -> EventID {
+        queue.schedule(at: time, Event(machine: machine, isTimer: true, run: run))
+    }
+
     func cancel(_ event: EventID) {
         if queue.cancel(event) { return }
         if let new = released.removeValue(forKey: event) { queue.cancel(new) }
@@ -86,9 +93,11 @@ final class Machines {
     /// The number of held events whose owner must know if they are dropped.
     var heldCount: Int { waiting.isEmpty ? 0 : waiting.values.reduce(0) { $0 + $1.count { $0.dropped != nil } } }
 
-    /// Runs the waiting events of a process that goes on, in order, as the next ones of the present moment.
+    /// Runs the waiting events of a process that goes on, as the next ones of the present moment: its timers in order,
+    /// then the other events in order.
     func release(_ machine: MachineID) {
-        for event in waiting.removeValue(forKey: machine) ?? [] {
+        let events = waiting.removeValue(forKey: machine) ?? []
+        for event in events.filter({ $0.isTimer }) + events.filter({ !$0.isTimer }) {
             if event.isMessage { messageCount += 1 }
             let new = queue.schedule(at: now, event)
             if let id = event.id { released[id] = new }

@@ -6,6 +6,7 @@
 final class SessionExpiry: LeaderDuty {
     private unowned let leader: any Leader
     private(set) var timers: [String: EventID] = [:]
+    private var deadlines: [String: Instant] = [:]
 
     init(of leader: any Leader) { self.leader = leader }
 
@@ -38,18 +39,26 @@ final class SessionExpiry: LeaderDuty {
     private func expire(_ id: String, after delay: Duration) {
         stop(id)
         timers[id] = leader.later(delay) { [unowned self] in expire(id) }
+        deadlines[id] = leader.now + delay
     }
 
-    private func stop(_ id: String) { if let timer = timers.removeValue(forKey: id) { leader.cancel(timer) } }
+    private func stop(_ id: String) {
+        deadlines[id] = nil
+        if let timer = timers.removeValue(forKey: id) { leader.cancel(timer) }
+    }
 
     private func expire(_ id: String) {
         timers[id] = nil
-        let start = leader.now
-        leader.propose(.session(.delete(id: id))) { [unowned self] _ in leader.measure(.sessionInvalidate, since: start)
-        }
+        deadlines[id] = nil
+        leader.invalidate(session: id)
     }
 
-    func end() { for timer in timers.values { leader.cancel(timer) } }
+    /// A leader that resumes after a freeze fires all overdue timers, even if the first of them ends its leadership.
+    func end() {
+        for timer in timers.values { leader.cancel(timer) }
+        let now = leader.now
+        for id in deadlines.filter({ $0.value <= now }).keys.sorted() { expire(id) }
+    }
 }
 
 /// Removes expired ACL tokens (`consul agent/consul/acl_token_exp.go`).

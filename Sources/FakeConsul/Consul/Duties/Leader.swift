@@ -50,6 +50,8 @@ protocol Leader: AnyObject {
     var commitIndex: LogIndex { get }
     /// Puts a command in the log. `proceed` gets the result, unless the leadership ends first.
     func propose(_ command: Command, then proceed: @escaping Completion<CommandResult>)
+    /// Destroys an expired session. Failed attempts are retried, even after the leadership has ended.
+    func invalidate(session id: String)
 
     // MARK: Servers
 

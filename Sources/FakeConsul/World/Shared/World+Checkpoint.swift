@@ -85,7 +85,9 @@ extension Cluster {
         return agents.allSatisfy { agent in
             if links[agent.machine] != .running { return links[agent.machine] == .dead }
             guard !agent.isLeaving, !agent.local.isHeld, agent.remoteExec?.count == 0 else { return false }
+            guard agent.missedEvents.isEmpty else { return false }
             guard let server = agent.server else { return true }
+            guard server.pendingInvalidations == 0 else { return false }
             guard let leader = server.raft.leader.flatMap({ agentsByServerID[$0] }).map({ agents[$0] }),
                 links[leader.machine] == .running, let lead = leader.server, lead.leadership?.isEstablished == true
             else { return false }

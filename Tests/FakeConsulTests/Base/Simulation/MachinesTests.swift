@@ -33,6 +33,17 @@ struct MachinesTests {
         expectEqual(machines.now, Instant(nanoseconds: 0) + .seconds(5))
     }
 
+    @Test func frozenProcess_firesOverdueTimersFirst_whenResumed() {
+        machines.links[machine] = .frozen
+        machines.send(to: machine, after: .seconds(1)) { [log] in log.lines.append("message") }
+        machines.setTimer(at: machines.now + .seconds(2), on: machine) { [log] in log.lines.append("timer") }
+        advance(to: 5)
+        machines.links[machine] = .running
+        machines.release(machine)
+        advance(to: 5)
+        expectEqual(log.lines, ["timer", "message"])
+    }
+
     @Test func frozenProcess_handlesHeldEvents_whenResumed() {
         schedule("timer", at: 1, on: machine)
         schedule("other", at: 2)

@@ -70,6 +70,8 @@ final class TestLeader: Leader {
         proceed(.success(result))
     }
 
+    func invalidate(session id: String) { propose(.session(.delete(id: id))) }
+
     func log(_ level: LogLevel, _ line: AgentLog.Line) { logged.append(line.message) }
     func measure(_ event: Metric.Event, since start: Instant) {}
 

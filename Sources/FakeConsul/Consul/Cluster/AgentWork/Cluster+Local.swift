@@ -52,7 +52,9 @@ extension Cluster {
             switch effect {
             case .schedule(let timer, let deadline):
                 cancel(timer, of: agent)
-                agent.localTimers[timer] = schedule(.fact(.timer(timer)), to: agent, at: deadline)
+                agent.localTimers[timer] = machines.setTimer(after: deadline - now, at: agent) { [unowned self] in
+                    handle(.fact(.timer(timer)), at: agent)
+                }
             case .cancel(let timer): cancel(timer, of: agent)
             case .write(let write): send(write, from: agent)
             case .readCatalog(let token): readCatalog(from: agent, as: token)

@@ -15,12 +15,70 @@ extension Cluster {
         if let refusal = event.sizeRefusal(at: time) { throw .internal("error broadcasting event: " + refusal) }
         carried.lamportTime = time
         gossip.eventClocks[datacenter] = time + 1
-        for other in gossipReach(of: agent) {
+        let reached = gossipReach(of: agent)
+        keepForUnreached(from: agent, reached: reached) { [unowned self, carried] in receive(carried, at: $0) }
+        for other in reached {
             let delay = other === agent ? Duration.zero : GossipDelay.message.draw(&random.gossip)
             schedule(.userEvent(carried), to: other, at: now + delay)
             gossip.eventsArriveBy = max(gossip.eventsArriveBy, now + delay)
         }
         return event
+    }
+
+    /// Keeps an event for the running and frozen members that gossip does not reach now. They get it when they next
+    /// exchange their state with a member that has it (serf's `MergeRemoteState`).
+    func keepForUnreached(from sender: Agent, reached: [Agent], deliver: @escaping (Agent) -> Void) {
+        guard reached.count < agents.count else { return }
+        let event = GossipEvent(deliver: deliver)
+        for agent in reached { event.addHolder(agent) }
+        let reachedNumbers = Set(reached.map(\.number))
+        for agent in agents where !reachedNumbers.contains(agent.number) {
+            guard agent.identity.datacenter == sender.identity.datacenter, links[agent.machine] != .dead,
+                memberStatus(of: sender, seenBy: agent) != .none
+            else { continue }
+            if agent.missedEvents.count == GossipEvent.bufferSize { agent.missedEvents.removeFirst() }
+            agent.missedEvents.append(event)
+            guard agent.missedEvents.count == 1 else { continue }
+            // A frozen agent finds the event in its socket, or else its regular exchange is overdue.
+            let isFrozen = links[agent.machine] == .frozen
+            exchangeEvents(
+                at: agent, after: isFrozen ? .zero : random.gossip.duration(upTo: exchangeInterval(of: agent)))
+        }
+    }
+
+    private func exchangeInterval(of agent: Agent) -> Duration {
+        GossipTimings.exchangeInterval(members: memberCount(seenBy: agent))
+    }
+
+    /// Delivers the missed events that an agent can get from other members, and tries again for the rest.
+    private func exchangeEvents(at agent: Agent, after delay: Duration) {
+        later(delay, at: agent) { [unowned self] in
+            var remaining: [GossipEvent] = []
+            for event in agent.missedEvents.takeAll() {
+                let holders = holders(of: event, knownTo: agent)
+                if holders.contains(where: { canExchangeState(agent, with: $0) }) {
+                    event.addHolder(agent)
+                    event.deliver(agent)
+                } else if !holders.isEmpty {
+                    remaining.append(event)
+                }
+            }
+            agent.missedEvents = remaining
+            if !remaining.isEmpty { exchangeEvents(at: agent, after: exchangeInterval(of: agent)) }
+        }
+    }
+
+    private func holders(of event: GossipEvent, knownTo agent: Agent) -> [Agent] {
+        event.holders.compactMap { number, incarnation in
+            let holder = agents[number]
+            let isSameProcess = holder.incarnation == incarnation && links[holder.machine] != .dead
+            return isSameProcess && memberStatus(of: holder, seenBy: agent) != .none ? holder : nil
+        }
+    }
+
+    private func canExchangeState(_ agent: Agent, with other: Agent) -> Bool {
+        gossip.lan[agent.identity.datacenter]?.canTalk(agent.number, other.number) == true
+            && memberStatus(of: other, seenBy: agent) == .alive
     }
 
     /// Handles an event that gossip has delivered to an agent.

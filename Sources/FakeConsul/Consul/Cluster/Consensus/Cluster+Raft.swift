@@ -120,7 +120,7 @@ extension Cluster {
     // MARK: Timers
 
     private func setTimer(_ timer: RaftTimer, at deadline: Instant, of agent: Agent, _ server: Server) {
-        let event = machines.schedule(at: deadline, on: agent.machine) { [unowned self] in
+        let event = machines.setTimer(at: deadline, on: agent.machine) { [unowned self] in
             raftTimerFired(timer, of: agent)
         }
         if let old = server.timers.updateValue(event, forKey: timer) { machines.cancel(old) }

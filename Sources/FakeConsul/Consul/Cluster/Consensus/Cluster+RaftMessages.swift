@@ -8,6 +8,7 @@ extension Cluster {
         let target = agents[number]
         // A new TCP connection needs both directions. Entries that are already under way can still arrive.
         if message.opensConnection, !links.passes(from: target.machine, to: agent.machine) { return }
+        if links[target.machine] == .frozen { return send(message, toFrozen: target, from: agent, server) }
         switch links.outcome(from: agent.machine, to: target.machine, using: &machines.random) {
         case .lost: break
         case .refused:
@@ -40,6 +41,41 @@ extension Cluster {
         }
     }
 
+    // MARK: Frozen receivers
+
+    /// The time that a resumed server needs to accept the connection of a leader that it does not know yet. For this
+    /// long, real servers answered stale reads with their old data.
+    private static let acceptDelay: Range<Duration> = .milliseconds(60)..<(.milliseconds(100))
+
+    /// Sends a message to a frozen server. Its kernel receives the message, and the server reads it when it resumes.
+    private func send(_ message: RaftMessage<Command>, toFrozen target: Agent, from agent: Agent, _ server: Server) {
+        guard links[agent.machine] == .running, links.passes(from: agent.machine, to: target.machine),
+            let receiver = target.server
+        else { return }
+        let source = server.id
+        let arrival = now + machines.travelTime(from: agent.machine, to: target.machine)
+        machines.schedule(at: arrival) { [unowned self] in
+            guard target.server === receiver, links[target.machine] != .dead else { return }
+            let wasEmpty = receiver.unreadMessages.isEmpty
+            receiver.unreadMessages.add(message, from: source)
+            guard wasEmpty, !receiver.unreadMessages.isEmpty else { return }
+            later(.zero, at: target) { [unowned self] in readSockets(of: target, receiver) }
+        }
+    }
+
+    private func readSockets(of agent: Agent, _ server: Server) {
+        let delay = machines.random.duration(in: Self.acceptDelay)
+        for (message, source) in server.unreadMessages.takeAll() {
+            let take = { [unowned self] in tell(agent) { $0.receive(message, from: source) } }
+            let read = { [unowned self] in if !postpone(message, at: agent, take) { take() } }
+            if case .appendEntries = message, source != server.lastLeader {
+                later(delay, at: agent, read)
+            } else {
+                read()
+            }
+        }
+    }
+
     /// Lets a message wait while the receiver writes to a slow disk. Heartbeats don't wait, unless they bring a new
     /// term, which is written, too.
     ///
@@ -64,7 +100,8 @@ extension Cluster {
     func rest(_ leader: Agent, with follower: ServerID) -> Bool {
         guard let server = leader.server, let target = agentsByServerID[follower].map({ agents[$0] }),
             let other = target.server, other.id == follower, canRest(leader, target),
-            server.raft.canRest(with: other.raft)
+            server.raft.canRest(with: other.raft), !server.raft.isContactCheckDue(at: now),
+            !other.raft.isContactCheckDue(at: now)
         else { return false }
         tell(leader) { $0.rest(with: follower) }
         let id = server.id

@@ -22,12 +22,16 @@ extension Cluster {
         }
     }
 
-    /// Announces a new leader to the agents of its datacenter that gossip reaches. Each of them soon starts a full
-    /// sync.
+    /// Announces a new leader to the agents of its datacenter. Each of them soon starts a full sync.
     private func announceLeader(_ leader: Agent) {
         gossip.eventClocks[leader.identity.datacenter, default: 1] += 1
         // A server that has just started can lead before it has joined its own gossip pool.
-        for agent in [leader] + gossipReach(of: leader).filter({ $0 !== leader }) {
+        let reached = [leader] + gossipReach(of: leader).filter { $0 !== leader }
+        keepForUnreached(from: leader, reached: reached) { [unowned self, unowned leader] agent in
+            countEvent("consul:new-leader", at: agent)
+            heard(of: leader, agent)
+        }
+        for agent in reached {
             countEvent("consul:new-leader", at: agent)
             if agent.server != nil { countRoots(of: agent) }
             if agent === leader {
@@ -133,7 +137,7 @@ extension Leadership: Leader {
 
     @discardableResult func later(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
         let work = ifStillLeading(work)
-        return cluster.machines.later(delay, at: agent) { work(()) }
+        return cluster.machines.setTimer(after: delay, at: agent) { work(()) }
     }
 
     func cancel(_ event: EventID) { cluster.machines.cancel(event) }
@@ -143,6 +147,8 @@ extension Leadership: Leader {
     func propose(_ command: Command, then proceed: @escaping Completion<CommandResult>) {
         cluster.propose(command, on: agent, then: ifStillLeading(proceed))
     }
+
+    func invalidate(session id: String) { cluster.invalidate(session: id, on: agent, server) }
 
     func log(_ level: LogLevel, _ line: AgentLog.Line) { cluster.log(level, line, of: agent) }
 

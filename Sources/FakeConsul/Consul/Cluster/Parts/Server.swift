@@ -22,6 +22,10 @@ final class Server {
     /// The time until which a restarted server has heard from the leader, but has not applied its log again.
     var replayEnd = Instant(nanoseconds: .min)
     var disk = DiskQueue()
+    /// The messages from other servers that arrived while the process was frozen.
+    var unreadMessages = UnreadMessages()
+    /// The number of expired sessions that this server is still trying to destroy.
+    var pendingInvalidations = 0
     var transfers: [(RaftError?) -> Void] = []
 
     var timers: [RaftTimer: EventID] = [:]

@@ -69,7 +69,7 @@ extension Cluster {
         topologyChanged(at: agent)
     }
 
-    /// Resumes a frozen process. Messages and timers from the meantime are handled now, in order.
+    /// Resumes a frozen process. Its overdue timers fire first, then it reads what has arrived in its sockets.
     func thaw(_ agent: Agent) {
         guard links[agent.machine] == .frozen else { return }
         links[agent.machine] = .running

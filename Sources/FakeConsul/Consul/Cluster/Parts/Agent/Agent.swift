@@ -104,6 +104,12 @@ extension Machines {
         let incarnation = agent.incarnation
         return schedule(at: now + delay, on: agent.machine) { if agent.incarnation == incarnation { work() } }
     }
+
+    /// Does the same for a timer, which fires before a resumed process handles any request.
+    func setTimer(after delay: Duration, at agent: Agent, _ work: @escaping () -> Void) -> EventID {
+        let incarnation = agent.incarnation
+        return setTimer(at: now + delay, on: agent.machine) { if agent.incarnation == incarnation { work() } }
+    }
 }
 
 struct AgentView {
@@ -142,6 +148,8 @@ final class AgentMemory {
     var metrics: Metrics
     /// The latest user events that the agent has received.
     var events = RecentEntries<UserEvent>(capacity: 256)
+    /// The events that gossip has not brought to the agent yet, because it was frozen or cut off. Oldest first.
+    var missedEvents: [GossipEvent] = []
     /// The tokens, policies and roles that the agent has read from servers.
     var aclCache = AgentACLCache()
     /// The encryption keys of the gossip pools. Empty without encryption.

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: MIT
+
+/// Destroys sessions whose TTL has expired (`consul agent/consul/session_ttl.go invalidateSession`).
+///
+/// A server that fails to commit this keeps trying, whether it is still the leader or not. If it leads again at one of
+/// its attempts, the session ends, even if its client has renewed it in the meantime.
+extension Cluster {
+    private static let maxInvalidationAttempts = 6
+    /// The pause after the first attempt. It doubles each time.
+    private static let firstInvalidationPause = Duration.seconds(10)
+
+    func invalidate(session id: String, on agent: Agent, _ server: Server) {
+        guard links[agent.machine] == .running else { return }
+        server.pendingInvalidations += 1
+        invalidate(session: id, on: agent, attempt: 1, since: now)
+    }
+
+    private func invalidate(session id: String, on agent: Agent, attempt: Int, since start: Instant) {
+        let finish = { [unowned self] in
+            agent.server?.pendingInvalidations -= 1
+            agent.metrics.measure(.sessionInvalidate, since: start, at: now)
+        }
+        let command = Command.session(.delete(id: id))
+        propose(command, on: agent) { [unowned self] outcome in
+            guard case .failure(let error) = outcome else { return finish() }
+            let reason = String(error.message.dropFirst(command.failurePrefix.count))
+            log(.error, AgentLog.Line("agent.server", "Invalidation failed", ["error": reason]), of: agent)
+            guard attempt < Self.maxInvalidationAttempts else { return finish() }
+            later(Self.firstInvalidationPause * (1 << (attempt - 1)), at: agent) { [unowned self] in
+                guard agent.server?.store.sessions[id] != nil else { return finish() }
+                invalidate(session: id, on: agent, attempt: attempt + 1, since: start)
+            }
+        }
+    }
+}

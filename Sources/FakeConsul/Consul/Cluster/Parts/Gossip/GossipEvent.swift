@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: MIT
+
+/// An event that gossip broadcasts in a datacenter, for as long as some agents have missed it: a user event, or the
+/// announcement of a new leader.
+final class GossipEvent {
+    /// The number of events that a member keeps for others that have missed them (serf's `EventBuffer`).
+    static let bufferSize = 512
+    /// The number of holders that are tracked. In a large pool, they stand for the others.
+    private static let maxHolders = 16
+
+    /// Handles the event at an agent.
+    let deliver: (Agent) -> Void
+    /// The processes that have received the event and can pass it on, by agent number and incarnation.
+    private(set) var holders: [(agent: Int, incarnation: Int)] = []
+
+    init(deliver: @escaping (Agent) -> Void) { self.deliver = deliver }
+
+    func addHolder(_ agent: Agent) {
+        if holders.count < Self.maxHolders { holders.append((agent.number, agent.incarnation)) }
+    }
+}
