@@ -50,7 +50,7 @@ struct LargeClusterTests {
         var (servers, random) = (ServerList(), SeededRandom(seed: 1))
         servers.add(0)
         let delays = (0..<50).map { _ in servers.rebalanceDelay(members: 5, using: &random) }
-        expect(delays.allSatisfy { $0 >= .seconds(120) && $0 < .seconds(240) })
+        expect(delays.allSatisfy { $0 >= .seconds(120) && $0 < .seconds(180) })
         expectEqual(servers.rebalanceDelay(members: 19_200, using: &random), .seconds(300))
     }
 

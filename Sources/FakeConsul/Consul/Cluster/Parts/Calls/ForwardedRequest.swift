@@ -70,11 +70,10 @@ struct ServerList: Sendable, BinaryRecord {
     /// The time at which the order is shuffled again to spread the load; nil before the first request.
     var rebalanceAt: Instant?
 
-    /// Returns the time until the next shuffle: two to four minutes, or longer if a server would get more than 64 new
-    /// connections a second (`consul agent/router/manager.go delayer`). Real agents wait two to three minutes. A change
-    /// here would give every longer run another trace.
+    /// Returns the time until the next shuffle: two to three minutes, or longer if a server would get more than 64 new
+    /// connections a second (`consul agent/router/manager.go delayer`).
     func rebalanceDelay(members: Int, using random: inout SeededRandom) -> Duration {
-        max(random.duration(in: .seconds(120)..<(.seconds(240))), .seconds(members) / (64 * max(1, order.count)))
+        max(random.duration(in: .seconds(120)..<(.seconds(180))), .seconds(members) / (64 * max(1, order.count)))
     }
 
     mutating func fields(_ io: inout some BinaryFields) { io(&order, &offline, &rebalanceAt) }
