@@ -89,6 +89,8 @@ final class AutopilotRounds: LeaderDuty {
         }
         if let first = displaced.first {
             remove(first.id)
+            let message = "removed server with duplicate address"
+            leader.log(.info, AgentLog.Line("agent.server.autopilot", message, ["address": address]))
             leader.later(Self.pause) { [unowned self] in add(member) }
             return
         }

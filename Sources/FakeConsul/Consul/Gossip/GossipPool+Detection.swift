@@ -71,6 +71,7 @@ extension GossipPool {
     /// return of those that are back.
     mutating func reconcile(at now: Instant) {
         formComponents()
+        spreadTags()
         for members in components() {
             for member in members where resumedMembers.contains(member) { catchUp(member, with: members, at: now) }
             scheduleReunions(among: members, at: now)
@@ -119,8 +120,10 @@ extension GossipPool {
         }
     }
 
+    private typealias LostMember = (observer: Int, subject: Int, view: View)
+
     private mutating func scheduleReunions(among members: [Int], at now: Instant) {
-        var lost: [(observer: Int, subject: Int, view: View)] = []
+        var lost: [LostMember] = []
         for observer in members where participants[observer].knowsCircle && !participants[observer].views.isEmpty {
             for subject in participants[observer].views.keys.sorted() where subject != observer {
                 guard let view = participants[observer].views[subject] else { continue }
@@ -136,7 +139,7 @@ extension GossipPool {
             }
         }
         guard !lost.isEmpty else { return }
-        let reunion = now + delayOfReunion(lost.map(\.view), at: now)
+        let reunion = now + delayOfReunion(lost, at: now)
         for (observer, subject, _) in lost {
             let isResumed = resumedMembers.contains(observer) || resumedMembers.contains(subject)
             let due =
@@ -147,9 +150,18 @@ extension GossipPool {
     }
 
     /// Members that failed recently still get gossip. Others are only tried now and then.
-    private mutating func delayOfReunion(_ views: [View], at now: Instant) -> Duration {
-        let areTold = views.contains { $0.status != .none && now - $0.since < timings.gossipToTheDead }
-        if areTold { return GossipDelay.reunion.draw(&random) }
+    ///
+    /// A member that was cut off alone often misses that gossip, and also has to wait for the next attempt to
+    /// reconnect. The odds are fitted to measurements: at least 6 of 23 such members needed 13 to 32 seconds.
+    private mutating func delayOfReunion(_ lost: [LostMember], at now: Instant) -> Duration {
+        let areTold = lost.contains { $0.view.status != .none && now - $0.view.since < timings.gossipToTheDead }
+        if areTold {
+            let wasAlone = [lost[0].observer, lost[0].subject].contains { member in
+                !resumedMembers.contains(member) && lost.allSatisfy { $0.observer == member || $0.subject == member }
+            }
+            guard wasAlone else { return GossipDelay.groupReunion.draw(&random) }
+            if random.chance(Ratio(1, in: 2)) { return GossipDelay.reunion.draw(&random) }
+        }
         return random.duration(upTo: timings.reconnectInterval) + GossipDelay.afterReconnect.draw(&random)
     }
 

@@ -66,9 +66,17 @@ extension GossipPool {
             return now
         }
         if let entry = participants[member].entry { queue.cancel(entry) }
+        participants[member].hasLostJoin = false
         let due = now + delay.draw(&random)
         participants[member].entry = queue.schedule(at: due, .join(member, contact: contact))
         return due
+    }
+
+    /// Returns true, once, if the member's last join failed. The member should then try again.
+    mutating func takeLostJoin(of member: Int) -> Bool {
+        guard isKnown(member), participants[member].hasLostJoin else { return false }
+        participants[member].hasLostJoin = false
+        return true
     }
 
     mutating func stopped(_ member: Int, at now: Instant) {
@@ -114,6 +122,7 @@ extension GossipPool {
         participants[member].views = [:]
         if let entry = participants[member].entry { queue.cancel(entry) }
         participants[member].entry = nil
+        participants[member].hasLostJoin = false
         participants[member].knowsCircle = false
     }
 
@@ -180,6 +189,7 @@ extension GossipPool {
 extension GossipPool {
     mutating func meet(_ member: Int, _ contact: Int, at now: Instant) {
         guard isGossiping(member), isGossiping(contact), !silence.contains(member, contact) else {
+            participants[member].hasLostJoin = true
             return reconcile(after: member, at: now)
         }
         if participants[member].circle != participants[contact].circle {

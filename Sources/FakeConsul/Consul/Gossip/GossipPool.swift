@@ -10,6 +10,8 @@ struct GossipPool: Sendable {
     struct News: Equatable, Sendable {
         let observer, subject: Int
         let status: Member.Status
+        /// True if the observer saw the subject as alive all along, and now learns its new tags.
+        var isUpdate = false
     }
 
     /// One member's view of another that is not simply alive.
@@ -43,6 +45,8 @@ struct GossipPool: Sendable {
         /// False after a restart until the member has joined again. Meanwhile it sees no other members.
         var knowsCircle = true
         var entry: EventID?
+        /// True if the last join failed, because one side froze, ended or was cut off before it was complete.
+        var hasLostJoin = false
         var isLeaving = false
         var hasLeft = false
         /// True while the others refuse the member, because they know its name with another address.
@@ -107,6 +111,8 @@ struct GossipPool: Sendable {
     var strangers: [Int: Set<Int>] = [:]
     /// The members that were frozen at the last reconciliation, and run again. Messages to them were not lost.
     var resumedMembers: Set<Int> = []
+    /// The observers that still know a restarted member by its old tags, by the member's number.
+    var outdatedObservers: [Int: [Int]] = [:]
     /// True while changes in the crowd wait for a round.
     var needsRound = false
     /// The number of times that the pool has looked at all its members. Tests hold it against the pool's size.
@@ -248,6 +254,27 @@ extension GossipPool {
     mutating func tell(_ status: Member.Status, of subject: Int, to observer: Int) {
         if ignores(subject, observer) { return }
         news.append(News(observer: observer, subject: subject, status: status))
+    }
+
+    /// Notes that a restarted member has other tags than its last process, such as a new node ID or release.
+    mutating func changedTags(of member: Int) {
+        outdatedObservers[member] = circle(of: member).followed.filter { $0 != member }
+    }
+
+    /// Tells observers the new tags of members that restarted too quickly to be seen as failed. All other observers
+    /// learn them when the member joins.
+    mutating func spreadTags() {
+        for subject in outdatedObservers.keys.sorted() {
+            var remaining: [Int] = []
+            for observer in outdatedObservers[subject] ?? [] where status(of: subject, seenBy: observer) == .alive {
+                if participants[subject].knowsCircle, canTalk(observer, subject) {
+                    news.append(News(observer: observer, subject: subject, status: .alive, isUpdate: true))
+                } else {
+                    remaining.append(observer)
+                }
+            }
+            outdatedObservers[subject] = remaining.isEmpty ? nil : remaining
+        }
     }
 
     private mutating func scheduleReaping(

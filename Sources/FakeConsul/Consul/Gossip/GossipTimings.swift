@@ -118,8 +118,10 @@ struct GossipDelay: Equatable, Sendable {
         random.chance(Ratio(1, in: 2)) ? random.duration(in: least..<median) : random.duration(in: median..<most)
     }
 
-    /// From a member's join until others see it. If it is joined by a restart, that includes the start of its process.
+    /// From a member's join until others see it.
     static let join = GossipDelay(80, 160, 390)
+    /// From a restart until the member has joined, including the start of its process. Others see it up to 50 ms later.
+    static let restart = GossipDelay(70, 115, 330)
     /// From the moment when a restarted process is ready until it and the others see each other.
     static let rejoin = GossipDelay(5, 30, 150)
     /// Until others see a resumed member, and until that member has caught up.
@@ -134,8 +136,10 @@ struct GossipDelay: Equatable, Sendable {
     static let forceLeave = GossipDelay(10, 80, 210)
     /// The same for a member that is to be forgotten.
     static let prune = GossipDelay(30, 150, 410)
-    /// Until separated members meet again, while one of them still sends gossip to the other.
-    static let reunion = GossipDelay(400, 2_400, 8_500)
+    /// Until a member that was cut off alone meets the others again, if their gossip reaches it.
+    static let reunion = GossipDelay(100, 1_700, 8_500)
+    /// Until separated groups meet again, while they still send gossip to each other.
+    static let groupReunion = GossipDelay(120, 1_000, 4_600)
     /// From the first contact of two separated members until both see each other alive.
     static let afterReconnect = GossipDelay(200, 600, 2_000)
     /// Until a message reaches a member.

@@ -51,7 +51,7 @@ struct GossipDistributionTests {
             pool.run(.seconds(60))
             pool.mark()
             pool.fact { $0.started(5, at: $1) }
-            pool.fact { $0.joined(5, to: 0, at: $1) }
+            pool.fact { $0.joined(5, to: 0, after: .restart, at: $1) }
             pool.run(.seconds(5))
             return pool.times(of: 5, .alive)
         }
@@ -93,7 +93,7 @@ struct GossipDistributionTests {
         expect(wan.agrees(with: (37, 40, 44.3)), "\(wan.least) \(wan.median) \(wan.most)")
     }
 
-    @Test func members_areAlive_secondsAfterAPartitionHeals() {
+    @Test func loneMember_isAlive_withinHalfAMinuteAfterAPartitionHeals() {
         let reunion = sample { seed in
             var pool = GossipHarness(5, seed: seed)
             pool.split([[0], [1, 2, 3, 4]])
@@ -104,7 +104,22 @@ struct GossipDistributionTests {
             return Array(pool.times(of: 0, .alive).suffix(1))
         }
         expectEqual(reunion.count, Self.seeds.count)
-        expect(reunion.agrees(with: (0.42, 2.5, 9)), "\(reunion.least) \(reunion.median) \(reunion.most)")
+        expect(reunion.agrees(with: (0.42, 5.48, 32.12)), "\(reunion.least) \(reunion.median) \(reunion.most)")
+        expect(reunion.most > 25, "\(reunion.most)")
+    }
+
+    @Test func groups_areAlive_secondsAfterAPartitionHeals() {
+        let reunion = sample { seed in
+            var pool = GossipHarness(5, seed: seed)
+            pool.split([[0, 1], [2, 3, 4]])
+            pool.run(.seconds(20))
+            pool.mark()
+            pool.split([])
+            pool.run(.seconds(60))
+            return Array(pool.times(of: 0, .alive).suffix(1))
+        }
+        expectEqual(reunion.count, Self.seeds.count)
+        expect(reunion.agrees(with: (0.47, 1.34, 4.97)), "\(reunion.least) \(reunion.median) \(reunion.most)")
     }
 
     @Test func longPartition_isForgotten_withAReconnect() {

@@ -56,8 +56,9 @@ extension Cluster {
             return false
         }
         let address = agent.identity.address.withPort(agent.identity.serfLANPort)
+        let tags = agent.member.tags
         gossip.processes[number] = GossipPools.Process(
-            incarnation: agent.incarnation, condition: condition, address: address)
+            incarnation: agent.incarnation, condition: condition, address: address, tags: tags)
         guard condition != .dead else { return false }
         gossip.noteSettings(of: agent)
         // Servers would also need their new address in the Raft group.
@@ -66,6 +67,7 @@ extension Cluster {
         let isInCrowd = before == nil && !agent.isFollowed && isCrowded(agent.identity.datacenter)
         gossip.inPools(of: agent) { [now] pool in
             pool.started(number, elsewhere: isElsewhere, inCrowd: isInCrowd, at: now)
+            if let before, before.tags != tags { pool.changedTags(of: number) }
         }
         return true
     }
@@ -125,18 +127,31 @@ extension Cluster {
         }
         if let contact = serverAgents.first(where: isReachable) ?? (wan ? nil : agents.first(where: isReachable)) {
             // A process of its own has needed some time to start.
-            let delay = requests.meetsProcesses && agent.incarnation > 1 ? GossipDelay.rejoin : .join
-            let join = { [now] (pool: inout GossipPool) in
-                _ = pool.joined(agent.number, to: contact.number, after: delay, at: now)
+            let restartDelay = requests.meetsProcesses ? GossipDelay.rejoin : .restart
+            let delay = agent.incarnation > 1 ? restartDelay : .join
+            let begin = { [now] (pool: inout GossipPool) in
+                pool.joined(agent.number, to: contact.number, after: delay, at: now)
             }
-            return wan ? gossip.inWAN(join) : gossip.inLAN(of: agent, join)
+            let due = wan ? gossip.inWAN(begin) : gossip.inLAN(of: agent, begin)
+            guard due > now else { return }
+            return later(due - now + .milliseconds(1), at: agent) { [unowned self] in
+                guard gossip.takeLostJoin(of: agent, wan: wan) else { return }
+                join(agent, wan: wan)
+                deliverGossip()
+            }
         }
         guard (wan ? serverAgents : agents).contains(where: isPeer) else { return }
-        let settings = agent.configuration.join
-        later(max(wan ? settings.wanInterval : settings.lanInterval, .seconds(1)), at: agent) { [unowned self] in
+        let retry = { [unowned self] in
             guard memberCount(seenBy: agent, wan: wan) <= 1 else { return }
             join(agent, wan: wan)
             deliverGossip()
+        }
+        let settings = agent.configuration.join
+        let interval = max(wan ? settings.wanInterval : settings.lanInterval, .seconds(1))
+        let frozen = serverAgents.filter { isPeer($0) && links[$0.machine] == .frozen }
+        guard !frozen.isEmpty else { return later(interval, at: agent, retry) }
+        awaitResponse(from: frozen, at: agent, until: now + Self.joinTimeout) { [unowned self] hasResponded in
+            if hasResponded { retry() } else { later(interval, at: agent, retry) }
         }
     }
 
@@ -189,6 +204,10 @@ extension Cluster {
     private func deliverGossip() {
         for datacenter in gossip.datacenters {
             for news in gossip.takeLANNews(of: datacenter) {
+                if news.isUpdate {
+                    react(of: agents[news.observer], toUpdateOf: agents[news.subject], wan: false)
+                    continue
+                }
                 // News about a client agent has no effect if nobody follows the observer, as is usual in a large pool.
                 if !agents[news.observer].isFollowed, !agents[news.subject].identity.isServer, !requests.meetsProcesses
                 {
@@ -206,6 +225,10 @@ extension Cluster {
         }
         for news in gossip.inWAN({ $0.takeNews() }) {
             let (subject, observer) = (agents[news.subject], agents[news.observer])
+            if news.isUpdate {
+                react(of: observer, toUpdateOf: subject, wan: true)
+                continue
+            }
             countMember(subject, seenBy: observer, as: news.status, network: "wan")
             updateRemoteServers(of: observer, after: subject, became: news.status)
             if subject === observer { continue }

@@ -3,7 +3,9 @@
 /// Joins an agent to a pool on request (`/v1/agent/join/`).
 extension Cluster {
     /// The connection timeout for a machine that does not respond.
-    private static let joinTimeout = Duration.seconds(10)
+    static let joinTimeout = Duration.seconds(10)
+    /// The interval at which a waiting join checks whether it can continue.
+    private static let joinPollInterval = Duration.milliseconds(100)
 
     /// Joins an agent to the agent that listens at an address. Calls `proceed` with the error, or with nil.
     func join(_ agent: Agent, at address: String, wan: Bool, then proceed: @escaping (ConsulError?) -> Void) {
@@ -37,8 +39,13 @@ extension Cluster {
             return fail("dial tcp \(target): connect: connection refused")
         }
         if contact === agent { return proceed(nil) }
+        let retry = { [unowned self] in self.contact(agent, at: address, wan: wan, then: proceed) }
         guard links[contact.machine] == .running, links.carriesGossip(between: agent.machine, and: contact.machine)
-        else { return later(Self.joinTimeout, at: agent) { fail("dial tcp \(target): i/o timeout") } }
+        else {
+            return awaitResponse(from: [contact], at: agent, until: now + Self.joinTimeout) { hasResponded in
+                if hasResponded { retry() } else { fail("dial tcp \(target): i/o timeout") }
+            }
+        }
         let datacenter = contact.identity.datacenter
         guard wan || datacenter == agent.identity.datacenter else {
             return fail("Member '\(contact.identity.nodeName)' part of wrong datacenter '\(datacenter)'")
@@ -50,7 +57,23 @@ extension Cluster {
         gossip(of: agent, wan: wan) { due = $0.joined(agent.number, to: contact.number, at: $1) }
         if due == now { return proceed(nil) }
         // The request is answered once both know each other.
-        later(due - now + .milliseconds(1), at: agent) { proceed(nil) }
+        later(due - now + .milliseconds(1), at: agent) { [unowned self] in
+            if gossip.takeLostJoin(of: agent, wan: wan) { retry() } else { proceed(nil) }
+        }
+    }
+
+    /// Lets a join wait until one of its frozen or unreachable contacts responds. Calls `proceed` with false if none
+    /// does by the deadline.
+    func awaitResponse(
+        from contacts: [Agent], at agent: Agent, until deadline: Instant, then proceed: @escaping (Bool) -> Void
+    ) {
+        later(min(Self.joinPollInterval, deadline - now), at: agent) { [unowned self] in
+            let hasResponded = contacts.contains { contact in
+                links[contact.machine] == .running && links.carriesGossip(between: agent.machine, and: contact.machine)
+            }
+            if hasResponded || now >= deadline { return proceed(hasResponded) }
+            awaitResponse(from: contacts, at: agent, until: deadline, then: proceed)
+        }
     }
 
     /// Returns the running agents to which an agent belongs: those of its datacenter, or the servers of others.

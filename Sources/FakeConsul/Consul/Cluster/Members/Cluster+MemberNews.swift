@@ -13,6 +13,17 @@ extension Cluster {
         server.leadership?.forEachDuty { $0.memberChanged(subject.identity, to: status) }
     }
 
+    /// Reacts to the new tags of a member that stayed alive. The leader treats that like a join, so it replaces a
+    /// server that has a new ID at once.
+    func react(of observer: Agent, toUpdateOf subject: Agent, wan: Bool) {
+        let name = wan ? subject.wanMember.name : subject.identity.nodeName
+        let network = wan ? "wan" : "lan"
+        if observer.configuration.isObserved { observer.metrics.count(.serfMember, ["update", network], at: now) }
+        let part = "agent.\(observer.kind).serf.\(network)"
+        log(.info, AgentLog.Line(part, "serf: EventMemberUpdate: \(name)"), of: observer)
+        if !wan { observer.server?.leadership?.forEachDuty { $0.memberChanged(subject.identity, to: .alive) } }
+    }
+
     /// Returns true if a server sees all the servers that it waits for.
     private func hasExpectedServers(_ agent: Agent) -> Bool {
         let expected = agent.configuration.expectedServers

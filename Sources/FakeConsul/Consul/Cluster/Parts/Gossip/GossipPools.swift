@@ -8,6 +8,7 @@ struct GossipPools {
         var incarnation: Int
         var condition: MachineCondition
         var address: String
+        var tags: StringMap
     }
 
     /// By datacenter.
@@ -79,6 +80,11 @@ struct GossipPools {
     mutating func takeLANNews(of datacenter: String) -> [GossipPool.News] { lan[datacenter]?.takeNews() ?? [] }
 
     mutating func inWAN<Result>(_ body: (inout GossipPool) -> Result) -> Result { body(&wan) }
+
+    /// Returns true, once, if the agent's last join to a pool failed.
+    mutating func takeLostJoin(of agent: Agent, wan: Bool) -> Bool {
+        wan ? self.wan.takeLostJoin(of: agent.number) : inLAN(of: agent) { $0.takeLostJoin(of: agent.number) }
+    }
 
     /// Runs the closure on every pool that the agent is in.
     mutating func inPools(of agent: Agent, _ body: (inout GossipPool) -> Void) {

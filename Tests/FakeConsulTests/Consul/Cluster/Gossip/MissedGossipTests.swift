@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: MIT
+
+import TestSupport
+import Testing
+
+@testable import FakeConsul
+
+/// Events, joins and new tags that meet a freeze, a partition or a quick restart.
+struct MissedGossipTests {
+    private static func eventNames(at name: String, in world: TestWorld) -> [String] {
+        world[name].events.entries().map(\.name)
+    }
+
+    private static func logCount(of text: String, at agent: Agent) -> Int {
+        agent.log.entries(from: 0).count { $0.text.contains(text) }
+    }
+
+    // MARK: Events
+
+    /// A real agent listed the event 0.2 s after it had resumed.
+    @Test(arguments: [1, 16, 120]) func frozenAgent_getsEvents_whenItResumes(_ seconds: Int) throws {
+        let world = try TestWorld(servers: 3, clients: 2)
+        let pause = try world.inject(.pause("c1"))
+        world.advance(by: .seconds(seconds))
+        for name in ["first", "second"] { try world.json("PUT", "/v1/event/fire/\(name)", at: "s1") }
+        world.advance(by: .seconds(4))
+        expectEqual(Self.eventNames(at: "c1", in: world), [])
+        world.undo(pause)
+        world.advance(by: .milliseconds(200))
+        expectEqual(Self.eventNames(at: "c1", in: world), ["first", "second"])
+        world.advance(by: .seconds(120))
+        expectEqual(Self.eventNames(at: "c1", in: world), ["first", "second"])
+    }
+
+    @Test func cutOffAgent_getsEvents_withItsNextStateExchange() throws {
+        let world = try TestWorld(servers: 3, clients: 1)
+        let partition = try world.inject(.partition([["c1"]]))
+        try world.json("PUT", "/v1/event/fire/deploy", at: "s1")
+        world.advance(by: .seconds(90))
+        expectEqual(Self.eventNames(at: "c1", in: world), [])
+        world.undo(partition)
+        expect(world.wait { world.cluster.memberStatus(of: world["s1"], seenBy: world["c1"]) == .alive })
+        world.advance(by: .seconds(30))
+        expectEqual(Self.eventNames(at: "c1", in: world), ["deploy"])
+    }
+
+    @Test func frozenAgent_hearsOfANewLeader_whenItResumes() throws {
+        let world = try TestWorld(servers: 3, clients: 1)
+        let before = Self.logCount(of: "New leader elected", at: world["c1"])
+        try world.inject(.pause("c1"), for: .seconds(10))
+        try world.inject(.crash("leader"))
+        world.advance(by: .seconds(11))
+        expectEqual(Self.logCount(of: "New leader elected", at: world["c1"]), before + 1)
+    }
+
+    // MARK: New tags
+
+    /// A real leader listed the new ID at once, and gave it a vote after 15 to 18 s.
+    @Test(arguments: 1...4 as ClosedRange<UInt64>) func serverWithANewID_isReplacedAtOnce(_ seed: UInt64) throws {
+        let world = try TestWorld(servers: 3, json: #"{"performance":{"raft_multiplier":5}}"#, seed: seed)
+        let leader = try require(world.leader)
+        let raft = try require(leader.server)
+        let follower = world.follower
+        let old = ServerID(follower.identity.nodeID)
+        try world.inject(.restart(Selector(stringLiteral: follower.name), wipingData: true))
+        let new = ServerID(follower.identity.nodeID)
+        world.advance(by: .seconds(1))
+        expect(!raft.raft.membership.latest.contains(old))
+        expectEqual(raft.raft.membership.latest.server(new)?.suffrage, .nonvoter)
+        expectEqual(Self.logCount(of: "removed server with duplicate address", at: leader), 1)
+        let wait = try require(world.advance(upTo: .seconds(60)) { raft.raft.membership.latest.hasVote(new) })
+        expect(wait > .seconds(9) && wait < .seconds(22), "\(wait)")
+        expect(leader.isLeader)
+        expectEqual(raft.store.catalog.node(named: follower.identity.nodeName)?.value.id, old.name)
+    }
+
+    @Test func quickRestart_isNoUpdate_withTheSameTags() throws {
+        let world = try TestWorld(servers: 3, clients: 1)
+        try world.inject(.restart("c1"))
+        world.advance(by: .seconds(2))
+        expectEqual(Self.logCount(of: "EventMemberUpdate", at: world["s1"]), 0)
+        try world.inject(.restart("c1", wipingData: true))
+        world.advance(by: .seconds(2))
+        expectEqual(Self.logCount(of: "serf: EventMemberUpdate: c1", at: world["s1"]), 1)
+    }
+
+    // MARK: Joins
+
+    @Test(arguments: [0, 1, 3]) func firstJoin_isCompleted_whenOneSideFreezesMeanwhile(_ frozen: Int) {
+        let lab = ClusterLab(clients: 1, seed: 1)
+        lab.freeze(frozen)
+        lab.run(for: .seconds(3))
+        lab.thaw(frozen)
+        lab.run(for: .seconds(1))
+        expect(lab.allSeeAllAlive)
+    }
+
+    @Test func join_waitsForAFrozenServer() {
+        let lab = ClusterLab(servers: 1, clients: 1, seed: 1)
+        lab.freeze(0)
+        lab.run(for: .seconds(3))
+        lab.thaw(0)
+        lab.run(for: .seconds(1))
+        expect(lab.allSeeAllAlive)
+    }
+
+    @Test(arguments: [(3, 200, 3), (20, 500, 10)]) func joinRequest_waitsTenSeconds_forAFrozenAgent(
+        _ freeze: Int, _ status: Int, _ seconds: Int
+    ) throws {
+        let world = try TestWorld(servers: 1, clients: 1)
+        try world.inject(.pause("s1"), for: .seconds(freeze))
+        let response = try require(world.send("PUT", "/v1/agent/join/s1", at: "c1"))
+        expectEqual(response.status, status)
+        expectEqual(Int(response.seconds), seconds)
+    }
+}
