@@ -10,6 +10,13 @@ import Testing
 /// `.ci/distributions` runs more seeds of each event and prints the table.
 struct DistributionTests {
     static let seeds = Effort.seeds(8)
+    /// The events whose times vary too much for eight runs to show their range and median.
+    private static let widelySpread: Set<String> = ["restart-client", "leader-c1", "client-alone"]
+
+    private static func seeds(for event: MeasuredEvent) -> Range<UInt64> {
+        guard widelySpread.contains(event.name) else { return seeds }
+        return seeds.lowerBound..<max(seeds.upperBound, seeds.lowerBound + 32)
+    }
 
     struct Run: Sendable, CustomTestStringConvertible {
         let event: MeasuredEvent
@@ -20,7 +27,7 @@ struct DistributionTests {
     static let runs = MeasuredEvent.all.flatMap { event in event.multipliers.map { Run(event: event, multiplier: $0) } }
 
     @Test(arguments: runs) func times_areThoseOfRealClusters(_ run: Run) {
-        let samples = run.event.samples(seeds: Self.seeds, multiplier: run.multiplier)
+        let samples = run.event.samples(seeds: Self.seeds(for: run.event), multiplier: run.multiplier)
         var rows: [String] = []
         for id in samples.keys.sorted() {
             guard let measured = MeasuredTime.all[id] else { continue }
