@@ -153,7 +153,9 @@ def run(binary, commands, agent):
     with tempfile.TemporaryDirectory() as folder, Cluster(binary, *flags) as cluster:
         for name, text in FILES.items():
             pathlib.Path(folder, name).write_text(text)
-        environment = dict(os.environ, CONSUL_HTTP_ADDR=cluster.agents[agent], CONSUL_SIM_ADDR=cluster.sim_addr)
+        environment = dict(
+            os.environ, CONSUL_HTTP_ADDR=cluster.agents[agent], CONSUL_SIM_ADDR=cluster.sim_addr,
+            CONSUL_SIM_CONSUL_VERSION="2.0")
         for command in commands:
             line = 'exec "$0" ' + command.removeprefix("! ")
             try:
