@@ -63,7 +63,7 @@ extension FakeConsul {
     }
 
     /// The number of clients that wait in blocking queries.
-    public var blockedQueries: Int { host?.world.cluster.parked.memberCount ?? 0 }
+    public var blockedQueries: Int { host?.world.cluster.blockedClientCount ?? 0 }
 
     /// Restarts the simulation without data or faults. The seed, the ports and the configuration stay the same.
     /// Clients' connections are closed.

@@ -193,7 +193,7 @@ final class EmbeddedWorld: WorldDriver {
         counter += 1
         send("GET", "/v1/kv/\(key)?index=\(lastIndex)&wait=60s")
         send("PUT", "/v1/kv/\(key)", "value \(counter)")
-        precondition(cluster.parked.isEmpty, "the watcher of \(key) was not woken")
+        precondition(cluster.parked.memberCount == 0, "the watcher of \(key) was not woken")
     }
 
     /// Starts a blocking query for a service's health, and changes the service's check to wake the query.
@@ -201,7 +201,7 @@ final class EmbeddedWorld: WorldDriver {
         counter += 1
         send("GET", "/v1/health/service/\(service)?index=\(lastIndex)&wait=60s")
         registerService(service, status: counter % 2 == 0 ? "passing" : "warning")
-        precondition(cluster.parked.isEmpty, "the watcher of \(service) was not woken")
+        precondition(cluster.parked.memberCount == 0, "the watcher of \(service) was not woken")
     }
 
     private var lastIndex: UInt64 { cluster.agents[0].server?.store.appliedIndex ?? 0 }

@@ -99,7 +99,8 @@ extension World {
             let sessions = cluster.serverAgents.compactMap { $0.server?.store.sessions.all }.first ?? []
             for session in sessions { order("PUT", "/v1/session/destroy/" + session.id) }
         case .work(.abandonQueries):
-            for agent in cluster.serverAgents { cluster.abandonQueries(on: agent, includingStreamed: true)() }
+            for agent in cluster.serverAgents { cluster.abandonQueries(on: agent)() }
+            for agent in cluster.agents { cluster.abandonViewQueries(of: agent) }
         case .work(.lowerIndexes): try lowerIndexes(for: failure)
         case .work(.cutDatacenters):
             let first = cluster.agents[0].identity.datacenter

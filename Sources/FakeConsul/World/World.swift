@@ -50,6 +50,7 @@ final class World {
         }
         cluster.begin(plan.agents.first?.configuration.simulation.instances ?? [], at: plan.places)
         cluster.advance(to: now)
+        if past > .zero { cluster.restartRebalancing() }
         // Clients must see a lone server as newly started, although it already has a leader. This affects autopilot for
         // two seconds, the catalog overview for nine, and the first coordinate, which comes after 30 seconds. The
         // metrics of certificates have no value until a real server would have been elected.
@@ -202,11 +203,18 @@ final class World {
         cluster.received(id, at: agent, gray) { [unowned self] in api.received(request, id: id, at: agent) }
     }
 
-    /// Handles a client that has disconnected or will send nothing more.
+    /// Handles a client that has disconnected or will send nothing more. As in Consul, most waiting requests continue,
+    /// and keep their connection until they have a response.
     ///
     /// - Returns: True if an answer will still be sent.
     func clientHungUp(_ id: RequestID) -> Bool {
-        if divert(.hangUp(id)) { return false }
+        let continues = wire.cases[id] == nil && cluster.outlivesClient(id)
+        if divert(.hangUp(id)) { return continues }
+        if continues {
+            cluster.requests.abandon(id)
+            cluster.journal.ended(id, .hangUp, now: cluster.now)
+            return true
+        }
         let isAnswered = clientHungUpOnWire(id) ?? cluster.clientHungUp(id)
         // A frozen agent learns that later.
         let isFrozen = cluster.journal.open(id).map { cluster.links[MachineID($0.agent)] == .frozen } ?? false

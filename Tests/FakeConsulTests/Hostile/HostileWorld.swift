@@ -91,8 +91,8 @@ final class HostileWorld {
             if !answersAfterHangUp { fates[id] = nil }
         }
         waiting.removeFirst(min(count, waiting.count))
-        if waiting.isEmpty && world.cluster.parked.memberCount != 0 {
-            problems.append("\(world.cluster.parked.memberCount) queries are parked for nobody")
+        if waiting.isEmpty && world.cluster.blockedClientCount != 0 {
+            problems.append("\(world.cluster.blockedClientCount) queries are parked for nobody")
         }
         let hasStreams = world.cluster.agents.contains { !$0.streams.isEmpty }
         if waiting.isEmpty && hasStreams { problems.append("streams for nobody") }

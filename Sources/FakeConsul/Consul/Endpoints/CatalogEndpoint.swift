@@ -103,6 +103,7 @@ enum CatalogEndpoint: Endpoint {
         let source = call.source
         let peer = call.release.has(.catalogOfPeers) ? call.query["peer"] ?? "" : ""
         let name = try call.name(orRefuse: "Missing service name")
+        let earlier = EarlierResult<[UInt8]>([])
         return read(options, cacheType: "catalog-services") { (view) throws(ConsulError) in
             let authorizer = try view.initialAuthorizer()
             if connect && !authorizer.mayRead(service: name, ofPeer: peer) {
@@ -119,9 +120,11 @@ enum CatalogEndpoint: Endpoint {
             for position in nodes.indices where merges {
                 nodes[position].service = try view.merged(nodes[position].service, &index)
             }
+            let finding = merges ? view.finding(ofMerged: nodes, after: earlier) : .changed
             if !meta.isEmpty { nodes = nodes.filter { $0.node.meta?.satisfies(meta) ?? false } }
             let seen = try view.visible(nodes) { filter.applied(to: $0) }
             var reply = Reply.json(view.sorted(seen, byDistanceFrom: source) { $0.nodeName }, index: index)
+            reply.finding = finding
             reply.lookup = ServiceLookup(
                 withHealth: false, kind: connect ? .connect : .instances, service: name, tags: tags ?? [],
                 isFound: !seen.elements.isEmpty)
@@ -158,6 +161,7 @@ enum CatalogEndpoint: Endpoint {
         let options = try call.queryOptions()
         let name = try call.name(orRefuse: "Missing node name")
         let merges = call.query.has("merge-central-config")
+        let earlier = EarlierResult<[UInt8]>([])
         return read(options) { (view) throws(ConsulError) in
             let filter = try CompiledFilter.compile(options, for: NodeService.self)
             _ = try view.initialAuthorizer()
@@ -174,7 +178,9 @@ enum CatalogEndpoint: Endpoint {
                 filter == nil
                 ? seen.node != nil && services?.isEmpty == false
                 : seen.node != nil || view.store.release.has(.filterAfterACL)
-            return .json(index: index) { json in
+            let finding =
+                merges ? view.finding(ofMerged: services ?? [], on: found.value?.node.value, after: earlier) : .changed
+            return .json(index: index, finding: finding) { json in
                 json.object { json in
                     json.member("Node", seen.node)
                     json.member("Services", isList ? seen.services : nil)

@@ -61,12 +61,20 @@ enum HealthEndpoint: Endpoint {
         let name = try call.name(orRefuse: "Missing service name")
         if passing == .invalid && call.release.has(.passingAtServers) { throw .badRequest(invalidPassing) }
         let merges = call.query.has("merge-central-config")
-        let streams = which != .ingress && !call.isNearNode && !merges
-        return .read(
-            Read(
-                options: options, showsConsistency: true, hasStableBody: true, cacheType: "health-services",
-                streamsWhenBlocking: streams)
-        ) { (view) throws(ConsulError) in
+        var read = Read(options: options, showsConsistency: true, hasStableBody: true, cacheType: "health-services")
+        if options.blocks || options.useCache, which != .ingress, !call.isNearNode, !merges, !namesGroup,
+            call.agent.configuration.agent.useStreamingBackend
+        {
+            var parameters = [which.rawValue, name.lowercased(), peer, options.filter, passing.rawValue]
+            parameters += tags?.sorted().map { "tag=" + $0 } ?? []
+            parameters += meta.map { "meta=\($0.key):\($0.value)" }.sorted()
+            let empty = reply(Visible(elements: [], hidesSome: false), passing, index: 0)
+            read.streaming = Read.Streaming(parameters: parameters, emptyReply: empty) { () throws(ConsulError) in
+                _ = try filters(options, meta, isStreamed: true)
+            }
+        }
+        let earlier = EarlierResult<[UInt8]>([])
+        return .read(read) { (view) throws(ConsulError) in
             // Consul's streaming backend does not check if the token may read the service whose proxies or gateways
             // it looks for.
             let authorizer = try view.initialAuthorizer()
@@ -94,6 +102,7 @@ enum HealthEndpoint: Endpoint {
             }
             let seen = view.sorted(visible, byDistanceFrom: source) { $0.node.value.name }
             var reply = Self.reply(seen, passing, index: found.index)
+            if merges { reply.finding = view.finding(ofMerged: found.value, after: earlier) }
             reply.lookup = ServiceLookup(
                 withHealth: true, kind: which, service: name, tags: tags ?? [], isFound: !seen.elements.isEmpty)
             return reply
@@ -126,7 +135,7 @@ enum HealthEndpoint: Endpoint {
     private static let invalidPassing = "Invalid value for ?passing"
 
     /// The value of `?passing`: missing, one of Go's booleans, or empty, which means true.
-    private enum Passing {
+    private enum Passing: String {
         case all, passing, invalid
 
         init(_ text: String?) {

@@ -43,6 +43,21 @@ extension ReadView {
         return found.service
     }
 
+    /// Returns `.unchanged` if the merged instances equal those of the query's previous run. Then a change of the
+    /// configuration entries does not end the query.
+    func finding(ofMerged instances: [some JSONWritable], on node: Node? = nil, after earlier: EarlierResult<[UInt8]>)
+        -> Reply.Finding
+    {
+        guard watch.isRecording else { return .changed }
+        let content = JSONWriter.body(ResponseForm(), store.release) { json in
+            json.array { json in
+                node?.write(to: &json)
+                for instance in instances { instance.write(to: &json) }
+            }
+        }
+        return earlier.replace(by: content, isFirst: earlierRuns == 0) ? .unchanged : .changed
+    }
+
     mutating func merged(_ health: Catalog.Health) throws(ConsulError) -> Catalog.Health {
         var health = health
         for position in health.value.indices where health.value[position].service.takesCentralConfig {

@@ -15,7 +15,12 @@ final class Connection: ReadinessHandler {
         case reset
     }
 
-    private enum Life { case open, lingering, closed }
+    private enum Life {
+        case open, lingering
+        /// The socket is broken and closed, but the request continues. The connection still counts for its client.
+        case abandoned
+        case closed
+    }
 
     let slot: Int32
     let listener: ListenerID
@@ -102,7 +107,7 @@ final class Connection: ReadinessHandler {
     // MARK: Reading
 
     func ready(_ readiness: Readiness) {
-        if life == .closed { return }
+        if life == .closed || life == .abandoned { return }
         if readiness.contains(.failed) { return die() }
         if readiness.contains(.writable) && unsent > 0 { server.activate(self) }
         guard !readiness.isDisjoint(with: [.readable, .inputEnded]) else { return }
@@ -116,7 +121,7 @@ final class Connection: ReadinessHandler {
     /// if the end of the input was reported, another read is needed to get it.
     private func read() {
         var budget = Self.readBudget
-        while canRead && life != .closed && wantsInput {
+        while canRead && life != .closed && life != .abandoned && wantsInput {
             guard let count = readOnce() else { return }
             if count < server.loop.scratch.count && !endIsAnnounced { canRead = false }
             if life == .lingering { continue }
@@ -260,6 +265,7 @@ final class Connection: ReadinessHandler {
 
     /// Sends the head of a streamed answer. The body follows in pieces.
     func beginStream(_ response: Response) {
+        if life == .abandoned { return close() }
         guard !streamIsOpen else { return }
         streamIsOpen = true
         streamHasLength = response.headers[.contentLength] != nil
@@ -303,6 +309,7 @@ final class Connection: ReadinessHandler {
 
     private func finish(stays: Bool) {
         outstanding = 0
+        if life == .abandoned { return close() }
         (isBetweenRequests, waitingSince) = (parser.isIdle, server.loop.now)
         if !stays { ending = framing.mustClose ? .linger : .close }
         server.activate(self)
@@ -359,7 +366,11 @@ final class Connection: ReadinessHandler {
 
     /// Closes a broken connection, and reports the hang-up.
     private func die() {
-        if outstanding != 0 { _ = server.service.clientHungUp(id) }
+        if outstanding != 0, answersAfterHangUp || server.service.clientHungUp(id), !streamIsOpen {
+            life = .abandoned
+            server.loop.close(descriptor)
+            return
+        }
         outstanding = 0
         close()
     }
@@ -368,16 +379,16 @@ final class Connection: ReadinessHandler {
     func reset() {
         if life == .closed { return }
         outstanding = 0
-        Sockets.resetOnClose(descriptor)
+        if life != .abandoned { Sockets.resetOnClose(descriptor) }
         close()
     }
 
     private func close() {
         if life == .closed { return }
+        if life != .abandoned { server.loop.close(descriptor) }
         life = .closed
         if let timer = handshakeTimer { server.loop.cancel(timer) }
         if let timer = readTimer { server.loop.cancel(timer) }
-        server.loop.close(descriptor)
         limiter?.release(client)
         server.remove(self)
     }

@@ -168,6 +168,7 @@ extension Cluster {
 
     private func resume(_ agent: Agent, since start: Instant, _ saved: AgentCheckpoint) {
         (agent.startedAt, agent.servers, agent.remoteServers) = (start, saved.servers, saved.remoteServers)
+        resumeRebalancing(at: agent)
         agent.tokens.load(saved.tokens)
         agent.keyrings = saved.keyrings.compactMapValues { Keyring(file: $0) }
         for event in saved.events { agent.events.append(event) }

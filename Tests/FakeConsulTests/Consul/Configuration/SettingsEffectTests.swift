@@ -31,7 +31,7 @@ struct SettingsEffectTests {
             _ = world.send("PUT", "/v1/catalog/register", body: Array(body.utf8))
         }
         func count() -> Int {
-            JSONValue.reading(world.send("GET", "/v1/health/service/web?cached").body)?.elements.count ?? -1
+            JSONValue.reading(world.send("GET", "/v1/catalog/service/web?cached").body)?.elements.count ?? -1
         }
         for (service, late) in [("a", 0), ("b", 1)] {
             expectEqual(count(), late)

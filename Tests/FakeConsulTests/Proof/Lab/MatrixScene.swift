@@ -16,6 +16,8 @@ struct MatrixScene {
         """
     private static let secret = "e95b599e-166e-7d80-08ad-aee76e7ddf19"
     private let accessor: String
+    /// The health queries that raced to fill their shared view when they were recorded. Each may be a hit or a miss.
+    private let racingTargets: [String]
 
     init(_ place: EndpointMatrix.Place, in matrix: EndpointMatrix, withACLs: Bool = false) {
         let words = place.split(separator: "/").map(String.init)
@@ -30,7 +32,12 @@ struct MatrixScene {
         let follower = lab.servers.first { $0 != leader } ?? 0
         agent = role == "client" ? lab.clients.lowerBound : role == "follower" ? follower : leader
         leaderAddress = lab.cluster.agents[leader].identity.serverAddress
-        let remembered = matrix.rows.filter { $0.cells[place]?.cache == "HIT" }.map(\.target)
+        let hits = matrix.rows.filter { $0.cells[place]?.cache == "HIT" }.map(\.target)
+        let view = "/v1/health/service/"
+        let isViewNew = matrix.rows.contains { $0.target.hasPrefix(view) && $0.cells[place]?.cache == "MISS" }
+        let racing = matrix.rows.map(\.target).filter { isViewNew && $0.hasPrefix(view) }
+        racingTargets = racing
+        let remembered = hits.filter { !racing.contains($0) }
         session = Self.prepare(lab, agent, remembered)
         switch state {
         case "leaderdead":
@@ -114,7 +121,9 @@ struct MatrixScene {
             let isRight = contact == "zero" ? value == 0 : value.map { $0 > 0 || cell.knownLeader == "true" } ?? false
             expect(isRight, "last contact is \(value.map(String.init) ?? "missing"), not \(contact)")
         }
-        if let cache = cell.cache { expect(answer.header("X-Cache") == cache, "X-Cache is not \(cache)") }
+        if let cache = cell.cache, !racingTargets.contains(row.target) {
+            expect(answer.header("X-Cache") == cache, "X-Cache is not \(cache)")
+        }
         switch cell.body {
         case "leader"?: expect(answer.text == "\"\(leaderAddress)\"", "body \(answer.text)")
         case let body?: expect(answer.text == body, "body \(answer.text)")

@@ -161,6 +161,32 @@ import Testing
     /// Two thousand, or as many as this process may open: each takes a descriptor at both ends.
     private static let slowCount = min(2000, max(100, (openFileLimit() - 400) / 2))
 
+    @Test(arguments: [false, true]) func abandonedQueries_countAsConnections_untilTheyEnd(resets: Bool) async throws {
+        let consul = try await FakeConsul.start(configuration: "limits { http_max_conns_per_client = 5 }", seed: 1)
+        let leader = "GET /v1/status/leader HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"
+        func abandon(_ target: String) async throws {
+            for _ in 0..<5 {
+                do {
+                    let client = try client(of: consul)
+                    try client.send("GET \(target)&wait=10m HTTP/1.1\r\nHost: x\r\n\r\n")
+                    await expect(eventually { await consul.blockedQueries == 1 })
+                    if resets { client.reset() }
+                    withExtendedLifetime(client) {}
+                }
+                await expect(eventually { await consul.blockedQueries == 0 })
+            }
+        }
+        await consul.kv.put("k", "v")
+        let index = try require(await consul.send("GET", "/v1/kv/k").header("X-Consul-Index"))
+        // Streaming health queries end with their clients, and so leave room for the others.
+        try await abandon("/v1/health/service/web?index=999999")
+        try await abandon("/v1/kv/k?index=\(index)")
+        expectEqual(status(try client(of: consul).readToEnd()), 429)
+        await consul.kv.put("k", "w")
+        await expect(eventually { status((try? exchange(leader, with: consul)) ?? "") == 200 })
+        await consul.stop()
+    }
+
     @Test func blockedQueries_goWithTheirClients() async throws {
         let consul = try await FakeConsul.start(seed: 1)
         await consul.kv.put("k", "v")

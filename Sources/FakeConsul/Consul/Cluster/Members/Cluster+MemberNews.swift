@@ -69,8 +69,8 @@ extension Cluster {
         let datacenter = subject.identity.datacenter
         guard observer.server != nil, datacenter != observer.identity.datacenter else { return }
         switch status {
-        case .alive: observer.remoteServers[datacenter, default: ServerList()].add(subject.number)
-        case .failed: observer.remoteServers[datacenter]?.markOffline(subject.number)
+        case .alive: addRemoteServer(subject, at: observer)
+        case .failed: observer.remoteServers[datacenter]?.failed(subject.number)
         case .leaving: break
         case .none, .left:
             observer.remoteServers[datacenter]?.remove(subject.number)

@@ -146,6 +146,9 @@ struct RandomStreams {
     lazy var retries = root.fork("hold")
     /// The order in which agents try servers.
     lazy var servers = root.fork("rebalance")
+    lazy var remoteServers = root.fork("remote servers")
+    /// The servers and retries of subscriptions.
+    lazy var streams = root.fork("subscriptions")
     lazy var gossip = root.fork("messages")
     /// The IDs of user events.
     lazy var events = root.fork("events")

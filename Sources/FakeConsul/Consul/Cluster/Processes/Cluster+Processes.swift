@@ -117,6 +117,7 @@ extension Cluster {
     func topologyChanged(at agent: Agent? = nil) {
         reviewRest()
         rpc.linksChanged(at: agent)
+        reviewStreams(at: agent)
         reviewGossip(at: agent)
         linkQualitiesChanged()
         if !instances.isEmpty { effects.append(.adjustConnections(instance: nil)) }
@@ -139,7 +140,10 @@ extension Cluster {
         log(.info, AgentLog.Line("agent.\(agent.kind)", "\(agent.kind) starting leave"), of: agent)
         let done = { [unowned self] in
             proceed()
-            later(random.gossip.duration(in: Self.exitDelay), at: agent) { [unowned self] in crash(agent) }
+            later(random.gossip.duration(in: Self.exitDelay), at: agent) { [unowned self] in
+                endStreaming(of: agent)
+                crash(agent)
+            }
         }
         guard hasPeers(agent) else { return leaveWithoutPeers(agent, then: done) }
         guard let server = agent.server else {

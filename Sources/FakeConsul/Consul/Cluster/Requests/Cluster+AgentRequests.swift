@@ -84,7 +84,8 @@ extension Cluster {
             return false
         }
         guard let target = serverToAsk(of: agent), let server = target.server, target.faults.gray == nil,
-            isNear(target, agent), let contact = server.raft.silence(at: now), contact <= read.options.maxStale
+            !target.limits.limitsReads, isNear(target, agent), let contact = server.raft.silence(at: now),
+            contact <= read.options.maxStale
         else { return false }
         agent.metrics.count(.clientRPC, at: now)
         target.metrics.count(.rpcRequest, at: now)

@@ -27,13 +27,35 @@ extension Cluster {
                 submit(try operation(), from: caller)
             }
         } catch { respond(with: error, to: caller) }
+        if requests.open.contains(caller.id), ignoresHangUp(operation, of: caller) {
+            requests.ignoreHangUp(of: caller.id)
+        }
     }
+
+    /// Returns true if Consul's handler does not notice that its client has gone. Only the agent's caches, streams and
+    /// gRPC calls watch the context of a request. RPCs and waits for the agent's own state don't.
+    private func ignoresHangUp(_ operation: Operation, of caller: Caller) -> Bool {
+        switch operation {
+        case .read(let read): !read.isStreamed && !read.usesCache && read.transport == .rpc && !caller.usesMeshCache
+        case .write(let write): write.transport == .rpc
+        case .agent, .local: !caller.usesMeshCache
+        case .reply, .work, .hangUp, .warned, .stream, .relay: false
+        }
+    }
+
+    /// Returns true if a waiting request continues after its client has gone, until it has a response.
+    func outlivesClient(_ id: RequestID) -> Bool {
+        requests.ignoresHangUp(of: id) && (requests.isAwaiting(id) || parked.query(of: id) != nil)
+    }
+
+    /// The number of blocking queries whose clients are still waiting.
+    var blockedClientCount: Int { parked.memberCount - requests.abandoned.count { parked.query(of: $0) != nil } }
 
     private func submit(_ read: consuming Read, from caller: Caller) {
         if let change = read.since, let error = refusal(ofMethod: change, in: read.options.datacenter) {
             return respond(with: error, to: caller)
         }
-        if !caller.agent.configuration.agent.useStreamingBackend { read.streamsWhenBlocking = false }
+        if let streaming = read.streaming { return readFromView(copy read, streaming, for: caller) }
         var replyTarget = ReplyTarget(caller: caller, stampsErrors: read.stampsErrors, rewords: read.rewords)
         if read.transport == .grpc { replyTarget.grpcRead = (.read(copy read), tries: 1) }
         if read.fallsBackToStale && read.options.consistency != .stale { replyTarget.fallback = .read(read.stale) }
@@ -58,6 +80,7 @@ extension Cluster {
     /// Ends the blocking queries of a server that shuts down: those that it answers with their unchanged data, and
     /// those that it has forwarded with an error.
     func endQueries(of agent: Agent) {
+        endStreaming(of: agent)
         abandonQueries(on: agent)()
         for query in parked.all where query.question.agent == agent.number && query.question.server >= 0 {
             for caller in query.members.map(\.replyTarget.caller) where caller.isClient && requests.arrived(caller.id) {
@@ -72,7 +95,7 @@ extension Cluster {
         note(.asked(agent: agent.number))
     }
 
-    /// Removes the request of a client that has closed or half-closed its connection.
+    /// Cancels the request of a client that has closed or half-closed its connection.
     ///
     /// - Returns: true if the request still gets a response, because its write is already in the log. The client may
     ///   have closed only its own half of the connection.

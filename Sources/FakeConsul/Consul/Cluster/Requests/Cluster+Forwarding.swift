@@ -5,7 +5,14 @@
 extension Cluster {
     /// Handles a read or a write from a client or from another agent.
     func dispatch(_ operation: Operation, at agent: Agent, for replyTarget: ReplyTarget) {
-        if replyTarget.caller.agent === agent { agent.metrics.count(.clientRPC, at: now) }
+        if replyTarget.caller.agent === agent {
+            agent.metrics.count(.clientRPC, at: now)
+            // A client agent counts each attempt instead.
+            if agent.server != nil, operation.transport != .grpc, !agent.limits.allowsCall(at: now) {
+                agent.metrics.count(.clientRPCExceeded, at: now)
+                return finish(.failure(.rpcRateExceeded), for: replyTarget)
+            }
+        }
         if agent.server != nil, let refusal = refusal(of: operation, at: agent, for: replyTarget) {
             return finish(.failure(refusal), for: replyTarget)
         }
@@ -16,7 +23,7 @@ extension Cluster {
         forwardRequest(ForwardedRequest(operation, at: agent, for: replyTarget, now: now))
     }
 
-    private func canAnswerLocally(_ operation: Operation, at agent: Agent, _ server: Server) -> Bool {
+    func canAnswerLocally(_ operation: Operation, at agent: Agent, _ server: Server) -> Bool {
         guard operation.datacenter == agent.identity.datacenter else { return false }
         if server.isLeader { return true }
         guard case .read(let read) = operation else { return false }
@@ -142,7 +149,8 @@ extension Cluster {
         let holdTimeout = request.agent.configuration.performance.rpcHoldTimeout
         guard now - request.startedAt <= holdTimeout + request.blockingTime,
             request.operation.transport != .ownConnection, !request.agent.isLeaving,
-            error.isNoLeader || (request.isRead && (error.isEndOfFile || isLostGRPC(request, error)))
+            error.isNoLeader || isRetriedRateLimit(request, error)
+                || (request.isRead && (error.isEndOfFile || isLostGRPC(request, error)))
         else { return false }
         let ceiling = (holdTimeout.nanoseconds / 16) << Int64(min(request.tries - 1, 16))
         let least = min(request.previousWait.nanoseconds, ceiling)
@@ -150,6 +158,13 @@ extension Cluster {
         request.tries += 1
         keep(request, for: request.previousWait)
         return true
+    }
+
+    /// Returns true for the rate limit error that an agent retries. A client agent tries the next server after a 429,
+    /// and a follower tries the leader again after a 503. Each passes on the other error.
+    private func isRetriedRateLimit(_ request: ForwardedRequest, _ error: ConsulError) -> Bool {
+        let retried: ConsulError = request.agent.server == nil ? .tooManyRequests : .tooManyForTheLeader
+        return error.status == retried.status && error.message.hasSuffix(retried.message)
     }
 
     private func keep(_ request: ForwardedRequest, for pause: Duration) {
@@ -186,7 +201,7 @@ extension Cluster {
     // MARK: Known servers
 
     /// Returns true if a server can find another by its address. For this, gossip must see the other as alive.
-    private func canLookUp(_ target: Agent, from agent: Agent) -> Bool {
+    func canLookUp(_ target: Agent, from agent: Agent) -> Bool {
         switch memberStatus(of: target, seenBy: agent) {
         case .alive, .leaving: true
         case .none, .left, .failed: false

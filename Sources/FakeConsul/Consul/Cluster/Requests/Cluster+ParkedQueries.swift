@@ -5,7 +5,9 @@ extension Cluster {
     func join(_ query: ParkedQuery, replyTarget: ReplyTarget, wait: Duration) {
         let (id, member) = (query.id, replyTarget.caller.id)
         let end = parked.keptDeadlines.removeValue(forKey: member) ?? now + wait
-        let deadline = machines.schedule(at: end) { [unowned self] in timeOut(id, member: member) }
+        // The timer belongs to the process in which the query waits, and does not fire while that is frozen.
+        let holder = agents[query.question.server < 0 ? query.question.agent : query.question.server]
+        let deadline = machines.schedule(at: end, on: holder.machine) { [unowned self] in timeOut(id, member: member) }
         parked.join(query, replyTarget: replyTarget, deadline: deadline)
         journal.parked(replyTarget.caller.id, now: now)
     }
@@ -37,7 +39,7 @@ extension Cluster {
             switch query.source {
             case .read(let read, let agent, let server):
                 // A deposed leader can no longer confirm its reads.
-                if read.options.consistency == .consistent, !read.isStreamed, !server.isLeader {
+                if read.options.consistency == .consistent, !server.isLeader {
                     throw .internal(RaftError.notLeader.message)
                 }
                 var view = view(for: read, at: agent, on: server, earlierRuns: query.runs)
@@ -55,18 +57,20 @@ extension Cluster {
                 query.runs += 1
                 if reply.finding != .unchanged { return finish(query, with: reply, facts: nil) }
                 parked.rewatch(query, keys: view.watch.keys)
+            case .subscription(let stream, let read): publish(read, to: stream, query)
+            case .view: break
             }
         } catch { finish(query, .error, with: .failure(error)) }
     }
 
     /// Returns true if the reply must wake the callers. The findings `.notFound` and `.unchanged` correspond to the two
-    /// sentinel errors in `consul agent/blockingquery`.
+    /// sentinel errors in `consul agent/blockingquery`. They also lower an index that was too high.
     private func isNews(_ reply: Reply, for query: ParkedQuery) -> Bool {
         switch reply.finding {
         case .notFound:
-            if query.foundNothingBefore { query.minIndex = max(query.minIndex, reply.index) }
+            if query.foundNothingBefore { parked.setMinIndex(max(1, reply.index), of: query) }
             query.foundNothingBefore = true
-        case .unchanged: query.minIndex = max(query.minIndex, reply.index)
+        case .unchanged: parked.setMinIndex(max(1, reply.index), of: query)
         case .changed, .stateUnread: break
         }
         return reply.index > query.minIndex
@@ -117,19 +121,20 @@ extension Cluster {
             case .agent(let token, let run):
                 var view = AgentView(agent: replyTarget.caller.agent, cluster: self, token: token, now: now)
                 finish(try run(&view), for: replyTarget)
+            case .view(let view, let read): respond(from: view, to: read, replyTarget.caller)
+            case .subscription: break
             }
         } catch { finish(.failure(error), for: replyTarget) }
     }
 
     /// Ends blocking queries of a server with the replies that they already had, as Consul does when a snapshot
     /// replaces the server's state (`consul agent/blockingquery`, AbandonCh). The client learns the new state with its
-    /// next query.
+    /// next query. Subscriptions continue with the new state.
     ///
-    /// - Parameter includingStreamed: false to let the queries of the streaming backend go on, as Consul does.
     /// - Returns: A closure that ends the queries. The state may change before it is called.
-    func abandonQueries(on agent: Agent, includingStreamed: Bool = false) -> () -> Void {
+    func abandonQueries(on agent: Agent) -> () -> Void {
         let queries = parked.all.filter { $0.question.server == agent.number }
-        let replies = queries.map { includingStreamed || !$0.isStreamed ? lastReply(to: $0) : nil }
+        let replies = queries.map { lastReply(to: $0) }
         return { [unowned self] in
             for (query, last) in zip(queries, replies) where parked[query.id] != nil {
                 guard let (reply, source) = last else {
@@ -186,6 +191,8 @@ extension Cluster {
     ///
     /// - Parameter includingDelays: true to count requests that wait for a retry or a network timeout, too.
     private func isRequestMoving(includingDelays: Bool) -> Bool {
+        if let arrival = requests.lastStreamArrival, now < arrival { return true }
+        if includingDelays, parked.hasPendingViewRead { return true }
         var moving = requests.open.count - parked.memberCount
         if !includingDelays {
             moving -= requests.pausedClients + rpc.stuckClientCalls

@@ -3,7 +3,7 @@
 extension Cluster {
     /// Starts a read on a server. For a consistent read, a quorum first confirms the leader.
     func startRead(_ read: Read, on agent: Agent, _ server: Server, for replyTarget: ReplyTarget) throws(ConsulError) {
-        guard read.options.consistency == .consistent, !read.isStreamed, !read.needsNoLeader else {
+        guard read.options.consistency == .consistent, !read.needsNoLeader else {
             return try runRead(read, on: agent, server, for: replyTarget)
         }
         confirm(read, on: agent, server, for: replyTarget, until: now + agent.configuration.performance.rpcHoldTimeout)
@@ -72,14 +72,12 @@ extension Cluster {
     }
 
     func view(for read: Read, at agent: Agent, on server: Server, earlierRuns: Int) -> ReadView {
-        var view = ReadView(
+        ReadView(
             cluster: self, agent: agent, server: server, token: read.options.token,
             datacenters: read.needsNoLeader ? datacenters(knownTo: agent) : [], store: server.store,
             isStreamed: read.isStreamed, watch: WatchSet(isRecording: read.options.blocks), earlierRuns: earlierRuns,
             now: now, knowsLeader: server.knowsLeader, lastContact: server.lastContact(at: now),
             oldestOnTheWay: read.oldestOnTheWay)
-        if read.isStreamed && agent.requests.acl.isEnabled { view.watchTokens() }
-        return view
     }
 
     func finish(_ read: Read, with reply: Reply, from agent: Agent, _ server: Server, for replyTarget: ReplyTarget) {
@@ -126,11 +124,6 @@ extension Cluster {
         var facts = ReadFacts(
             knownLeader: server.knowsLeader || now < server.replayEnd, lastContact: server.lastContact(at: now))
         facts.consistency = read.shownConsistency
-        if read.isStreamed {
-            facts.backend = "streaming"
-            facts.knownLeader = false
-            facts.lastContact = .zero
-        }
         guard read.usesCache, let type = read.cacheType else { return facts }
         let cached = caller.agent.cache.touch(read, by: caller, at: now)
         if !cached.isHit && read.isQuery { agent.metrics.count(.rpcQuery, at: now) }

@@ -24,7 +24,7 @@ extension Cluster {
     /// - Parameter times: the number of callers that share the read.
     func count(_ reply: Reply, to read: Read, from agent: Agent, askedAt start: Instant, times: Int = 1) {
         if let metric = read.metric { agent.metrics.measure(metric, since: start, at: now) }
-        guard let lookup = reply.lookup, !read.isStreamed else { return }
+        guard let lookup = reply.lookup else { return }
         for _ in 0..<times { lookup.count(on: agent, at: now) }
     }
 

@@ -137,6 +137,8 @@ final class AgentMemory {
     var streams: [ResponseStream] = []
     var limits: RequestLimits
     var cache = AgentCache()
+    var views = MaterializedViews()
+    var streamConnections = StreamConnections()
     /// The JSON of recent answers.
     var bodies = BodyCache()
     var metrics: Metrics

@@ -50,6 +50,9 @@ struct ResponseForm: Hashable, Sendable {
 extension Caller {
     var isClient: Bool { id.slot != RequestID.internalSlot }
 
+    /// True for requests for certificates, which the agent always serves from a cache.
+    var usesMeshCache: Bool { path.hasPrefix("/v1/agent/connect/") }
+
     /// The `Content-Type` of a 200 without a body; nil for none (`consul api/content_type.go`).
     var typeWithoutBody: String? {
         let release = agent.identity.release

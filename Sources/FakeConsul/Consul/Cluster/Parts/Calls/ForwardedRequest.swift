@@ -65,10 +65,14 @@ extension Operation {
 struct ServerList: Sendable, BinaryRecord {
     /// The numbers of the agents, starting with the one to ask first.
     private(set) var order: [Int] = []
-    /// Known servers that cannot be reached. Used only between datacenters, where a lost server stays in the list.
-    private(set) var offline: Set<Int> = []
+    /// True if no server responded at the last rebalance. Used only between datacenters, where a lost server stays in
+    /// the list.
+    var isOffline = false
     /// The time at which the order is shuffled again to spread the load; nil before the first request.
     var rebalanceAt: Instant?
+
+    /// The time until the first shuffle, and the minimum between later ones.
+    static let minRebalanceDelay = Duration.seconds(120)
 
     /// Returns the time until the next shuffle: two to four minutes, or longer if a server would get more than 64 new
     /// connections a second (`consul agent/router/manager.go delayer`). Real agents wait two to three minutes. A change
@@ -77,27 +81,27 @@ struct ServerList: Sendable, BinaryRecord {
         max(random.duration(in: .seconds(120)..<(.seconds(240))), .seconds(members) / (64 * max(1, order.count)))
     }
 
-    mutating func fields(_ io: inout some BinaryFields) { io(&order, &offline, &rebalanceAt) }
+    mutating func fields(_ io: inout some BinaryFields) { io(&order, &isOffline, &rebalanceAt) }
 
     /// True if no server is known, reachable or not.
     var isEmpty: Bool { order.isEmpty }
 
     /// The server to ask; nil if none can be reached.
-    var first: Int? { order.first { !offline.contains($0) } }
+    var first: Int? { isOffline ? nil : order.first }
 
     /// Adds a server that came up. A new server goes to the end.
     mutating func add(_ server: Int) {
-        offline.remove(server)
+        isOffline = false
         if !order.contains(server) { order.append(server) }
     }
 
-    mutating func remove(_ server: Int) {
-        order.removeAll { $0 == server }
-        offline.remove(server)
-    }
+    mutating func remove(_ server: Int) { order.removeAll { $0 == server } }
 
-    /// Marks a server as unreachable. It stays in the list because it may come back.
-    mutating func markOffline(_ server: Int) { if order.contains(server) { offline.insert(server) } }
+    /// Moves a server to the front, if it is in the list.
+    mutating func prefer(_ server: Int) {
+        guard let position = order.firstIndex(of: server) else { return }
+        order.insert(order.remove(at: position), at: 0)
+    }
 
     /// Handles a failed call to a server. If it was the first in the list, it moves to the end.
     mutating func failed(_ server: Int) {

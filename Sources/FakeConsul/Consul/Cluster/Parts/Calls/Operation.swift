@@ -85,9 +85,9 @@ struct Read {
     var staysInCache = false
     /// Distinguishes reads with the same target but different bodies.
     var bodyKey = ""
-    /// True if the read uses the streaming backend when it blocks (`use_streaming_backend`). Such an answer says so in
-    /// a header, and reports no known leader.
-    var streamsWhenBlocking = false
+    /// Set if the streaming backend serves the read (`use_streaming_backend`). Such a response says so in a header, and
+    /// reports no known leader.
+    var streaming: Streaming?
     /// True if any server can answer from its own knowledge, without a leader, as for `/v1/status/`.
     var needsNoLeader = false
     /// True if the answer has no index headers, as for `/v1/operator/`.
@@ -110,11 +110,21 @@ struct Read {
     /// Does slow work on the server and reports the result. If set, `run` is not called, and the read does not block.
     var perform: Work?
 
+    /// What an agent needs to serve a read from a `MaterializedView`.
+    struct Streaming {
+        /// The parameters that determine the result. Requests with equal ones share a view.
+        let parameters: [String]
+        /// The response of a view that has no result yet.
+        let emptyReply: Reply
+        /// Throws if the agent rejects the parameters without asking a server.
+        let validate: () throws(ConsulError) -> Void
+    }
+
     typealias Run = (inout ReadView) throws(ConsulError) -> Reply
     typealias Work = (ReadView, @escaping Completion<Reply>) throws(ConsulError) -> Void
 
     /// True if the streaming backend answers, which uses any server that it is connected to.
-    var isStreamed: Bool { streamsWhenBlocking && (options.blocks || options.useCache) }
+    var isStreamed: Bool { streaming != nil }
     /// True if any server may answer. The agent's cache always allows that (consul agent/cache-types).
     var allowsStale: Bool { options.consistency == .stale || isStreamed || usesCache }
 

@@ -50,14 +50,43 @@ final class ParkedQueries {
         watching keys: @autoclosure () -> [WatchKey]
     ) -> ParkedQuery {
         if let known = byQuestion[question].flatMap({ queries[$0] }) { return known }
+        let query = add(question, source, permissions: permissions, foundNothing: foundNothing)
+        byQuestion[question] = query.id
+        watch(keys(), for: query)
+        return query
+    }
+
+    /// Adds a server's query for a subscription. It has no callers and no deadline.
+    func add(subscriber: Int, at server: Int, _ source: ParkedQuery.Source) -> ParkedQuery {
+        let question = ParkedQuery.Question(
+            agent: subscriber, server: server, target: "", token: "", form: ResponseForm(), minIndex: 0)
+        return add(question, source, permissions: QueryPermissions(), foundNothing: false)
+    }
+
+    private func add(
+        _ question: ParkedQuery.Question, _ source: ParkedQuery.Source, permissions: QueryPermissions,
+        foundNothing: Bool
+    ) -> ParkedQuery {
         nextID += 1
         let query = ParkedQuery(
             id: nextID, question: question, source: source, permissions: permissions, foundNothingBefore: foundNothing)
         queries[query.id] = query
-        byQuestion[question] = query.id
         byAgent[question.agent, default: []].insert(query.id)
-        watch(keys(), for: query)
         return query
+    }
+
+    /// Sets the index that a query waits for. If that is lower than the requested one, later callers cannot join.
+    func setMinIndex(_ index: UInt64, of query: ParkedQuery) {
+        query.minIndex = index
+        if index < query.question.minIndex, byQuestion[query.question] == query.id { byQuestion[query.question] = nil }
+    }
+
+    /// True if a read that does not block waits for the first result of a materialized view.
+    var hasPendingViewRead: Bool {
+        queries.values.contains { query in
+            guard case .view = query.source else { return false }
+            return query.minIndex == 0
+        }
     }
 
     func join(_ query: ParkedQuery, replyTarget: ReplyTarget, deadline: EventID) {
@@ -172,15 +201,18 @@ final class ParkedQuery {
     var runs = 1
     /// The index that the last run found. A query that times out answers with it.
     var lastIndex: UInt64 = 0
-    /// The index that an answer must exceed. It rises when a run finds nothing, or nothing new.
+    /// The index that an answer must exceed. A run that finds nothing again, or nothing new, sets it to its index.
     var minIndex: UInt64
     var foundNothingBefore: Bool
-    var isStreamed: Bool { if case .read(let read, _, _) = source { read.isStreamed } else { false } }
 
     /// The work that runs again after a change.
     enum Source {
         case read(Read, on: Agent, Server)
         case agent(as: String, (inout AgentView) throws(ConsulError) -> Reply)
+        /// Callers wait for an agent's view, which wakes them itself.
+        case view(MaterializedView, Read)
+        /// A server sends each result over a stream.
+        case subscription(SubscriptionStream, Read)
     }
 
     init(id: ID, question: Question, source: Source, permissions: QueryPermissions, foundNothingBefore: Bool) {

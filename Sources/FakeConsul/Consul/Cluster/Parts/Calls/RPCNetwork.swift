@@ -8,7 +8,7 @@ final class RPCNetwork {
     private static let keepAliveTimeout = Duration.seconds(10)
     private static let dialTimeout = Duration.seconds(10)
     /// The maximum pause before TCP retransmits.
-    private static let retransmissionPause = Duration.seconds(4)
+    static let retransmissionPause = Duration.seconds(4)
 
     private let machines: Machines
     private var connections: [LinkEnds: RPCConnection] = [:]

@@ -24,6 +24,20 @@ struct RequestBook {
     /// The agents that have streamed a response.
     var streamingAgents: Set<Int> = []
     var lastBody = LastBody()
+    /// Open requests that continue if their clients hang up, and those whose clients have done so.
+    private var ignoringHangUps: Set<RequestID> = []
+    private(set) var abandoned: Set<RequestID> = []
+    /// The arrival time of the last message of a subscription for which a paused clock advances.
+    private(set) var lastStreamArrival: Instant?
+
+    mutating func expectStreamMessage(at time: Instant) { lastStreamArrival = max(time, lastStreamArrival ?? time) }
+
+    mutating func ignoreHangUp(of id: RequestID) { ignoringHangUps.insert(id) }
+
+    func ignoresHangUp(of id: RequestID) -> Bool { ignoringHangUps.contains(id) }
+
+    /// Records that a request continues without its client.
+    mutating func abandon(_ id: RequestID) { abandoned.insert(id) }
 
     /// Returns the ID for a request of an agent itself.
     mutating func takeInternalID() -> RequestID {
@@ -47,11 +61,14 @@ struct RequestBook {
     mutating func accept(_ id: RequestID) { open.insert(id) }
 
     /// Removes a request that has its answer. Returns false if it was not open.
-    @discardableResult mutating func close(_ id: RequestID) -> Bool { open.remove(id) != nil }
+    @discardableResult mutating func close(_ id: RequestID) -> Bool {
+        if ignoringHangUps.remove(id) != nil { abandoned.remove(id) }
+        return open.remove(id) != nil
+    }
 
     /// Removes a request whose client has gone. Returns true if it waited for another agent.
     mutating func forget(_ id: RequestID) -> Bool {
-        open.remove(id)
+        close(id)
         stalled.remove(id)
         if let agent = awaiting[id] { localWaits.remove(id, at: agent) }
         return awaiting.removeValue(forKey: id) != nil

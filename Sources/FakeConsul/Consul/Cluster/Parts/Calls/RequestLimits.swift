@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: MIT
 
 /// The rate limits of a process: for calls to a server (`limits.request_limits`; `consul agent/consul/rate`), and for
-/// calls that a client agent makes (`limits.rpc_rate`).
+/// calls that an agent makes (`limits.rpc_rate`).
 struct RequestLimits: Sendable {
     enum Mode: String, Sendable { case disabled, permissive, enforcing }
 
@@ -33,6 +33,9 @@ struct RequestLimits: Sendable {
         return Int(min(rate, 1e12)) * burstFactor
     }
 
+    /// True if a server has to count each read.
+    var limitsReads: Bool { mode != .disabled && reads.rate != .unlimited }
+
     /// Counts a call to a server. Returns false if it exceeds the limit, even if the mode is permissive.
     mutating func allows(_ kind: RPCSpec.Kind, at now: Instant) -> Bool {
         if mode == .disabled { return true }
@@ -43,7 +46,7 @@ struct RequestLimits: Sendable {
         }
     }
 
-    /// Counts a call that a client agent is about to make. Returns false if it exceeds the limit.
+    /// Counts a call that the agent is about to make. Returns false if it exceeds the limit.
     mutating func allowsCall(at now: Instant) -> Bool { calls.allows(at: now) }
 }
 
@@ -88,6 +91,11 @@ struct RPCSpec: Equatable {
     let kind: Kind
 
     init(_ operation: Operation, for caller: Caller) {
+        if case .read(let read) = operation, read.isStreamed {
+            name = "/subscribe.StateChangeSubscription/Subscribe"
+            kind = .read
+            return
+        }
         let isRead: Bool
         if case .read = operation { isRead = true } else { isRead = false }
         let path = caller.path
@@ -98,7 +106,7 @@ struct RPCSpec: Equatable {
             return
         }
         name = Self.name(String(path.dropFirst(4)), caller.query, isRead: isRead)
-        let isExempt = name.hasPrefix("Operator.") || name.hasPrefix("Status.")
+        let isExempt = name.hasPrefix("Operator.") || name.hasPrefix("Status.") || operation.transport == .ownConnection
         kind = isExempt ? .exempt : isRead ? .read : .write
     }
 

@@ -1,0 +1,289 @@
+// SPDX-License-Identifier: MIT
+
+/// The gRPC streams over which servers send changes to agents' materialized views
+/// (`consul agent/grpc-internal/services/subscribe`). A stream stays with its server until it fails.
+extension Cluster {
+    /// The time without a message after which an agent pings a server, and the timeout of the ping.
+    private static let keepAliveInterval = Duration.seconds(30)
+    private static let keepAliveTimeout = Duration.seconds(10)
+
+    // MARK: At the subscriber
+
+    /// Opens a stream to the agent's current server.
+    func attempt(_ subscription: Subscription) {
+        guard !subscription.isCancelled else { return }
+        let agent = subscription.agent
+        subscription.attempts += 1
+        guard let server = streamingServer(of: agent, in: subscription.datacenter) else {
+            return retry(subscription, after: .noServerAddresses)
+        }
+        // A failed dial does not make the agent choose another server. Gossip has to remove this one.
+        if links[server.machine] == .dead, links.passesBothWays(between: agent.machine, and: server.machine) {
+            return retry(subscription, after: .streamRefused(by: server.identity, from: agent.identity))
+        }
+        let stream = SubscriptionStream(of: subscription, to: server)
+        subscription.stream = stream
+        agent.streamConnections.streams.append(stream)
+        if isSilent(server, for: agent) { return startKeepAlive(of: stream, at: agent) }
+        sendRequest(of: stream, from: agent)
+    }
+
+    func cancel(_ subscription: Subscription) {
+        subscription.isCancelled = true
+        if let stream = subscription.stream { close(stream) }
+    }
+
+    /// Returns the server for a new stream. A server begins with itself, until its first rebalance.
+    private func streamingServer(of agent: Agent, in datacenter: String) -> Agent? {
+        let known = knownServers(of: agent, in: datacenter)
+        var servers = agent.streamConnections.servers[datacenter] ?? ServerList()
+        for number in servers.order where !known.contains(number) { servers.remove(number) }
+        for number in known { servers.add(number) }
+        let firstRebalance = agent.server == nil ? now : agent.startedAt + ServerList.minRebalanceDelay
+        if servers.rebalanceAt ?? firstRebalance <= now {
+            servers.shuffle(using: &random.streams)
+            let delay = servers.rebalanceDelay(members: memberCount(seenBy: agent), using: &random.streams)
+            servers.rebalanceAt = now + delay
+        }
+        agent.streamConnections.servers[datacenter] = servers.isEmpty ? nil : servers
+        return servers.first.map { agents[$0] }
+    }
+
+    private func knownServers(of agent: Agent, in datacenter: String) -> [Int] {
+        guard datacenter == agent.identity.datacenter else { return agent.remoteServers[datacenter]?.order ?? [] }
+        guard agent.server != nil else { return agent.servers.order }
+        let peers = serverAgents.filter { peer in
+            peer !== agent && peer.identity.datacenter == datacenter && canLookUp(peer, from: agent)
+        }
+        return [agent.number] + peers.map(\.number)
+    }
+
+    private func sendRequest(of stream: SubscriptionStream, from agent: Agent) {
+        stream.isRequestPending = false
+        let server = stream.server
+        if server === agent { return accept(stream) }
+        let delay = machines.travelTime(from: agent.machine, to: server.machine)
+        sendMessage(of: stream, to: server, after: delay) { [unowned self] in accept(stream) }
+    }
+
+    private func received(_ event: Subscription.Event, on stream: SubscriptionStream) {
+        guard let subscription = stream.subscription else { return }
+        let agent = subscription.agent
+        switch event {
+        case .success:
+            agent.streamConnections.lastReceived[stream.server.number] = now
+            subscription.hasReceived = true
+            subscription.receive(event)
+        case .failure(let error):
+            close(stream)
+            agent.streamConnections.servers[subscription.datacenter]?.failed(stream.server.number)
+            retry(subscription, after: error)
+        }
+    }
+
+    /// Retries a subscription that has had no result yet. Otherwise, the subscriber gets the error.
+    private func retry(_ subscription: Subscription, after error: ConsulError) {
+        guard !subscription.hasReceived, subscription.attempts < Subscription.maxAttempts else {
+            return subscription.receive(.failure(error))
+        }
+        let delay = subscription.retryDelay(using: &random.streams)
+        later(delay, at: subscription.agent) { [unowned self] in attempt(subscription) }
+    }
+
+    private func close(_ stream: SubscriptionStream) {
+        guard let subscription = stream.subscription else { return }
+        stream.deliveredIndex = stream.appliedIndex
+        stream.subscription = nil
+        stream.pendingEvent = nil
+        subscription.stream = nil
+        subscription.agent.streamConnections.streams.removeAll { $0 === stream }
+        if let keepAlive = stream.keepAlive.take() { machines.cancel(keepAlive.event) }
+        stopPublishing(to: stream)
+    }
+
+    // MARK: At the server
+
+    private func accept(_ stream: SubscriptionStream) {
+        guard isServed(stream) else { return }
+        if stream.server.isTerminating { return send(.failure(.publisherShuttingDown), on: stream) }
+        switch stream.server.faults.gray {
+        case nil: start(stream)
+        case .error(let text)?: send(.failure(.internal(text)), on: stream)
+        case .stall(let time?)?: later(time, at: stream.server) { [unowned self] in start(stream) }
+        case .stall(nil)?: break
+        }
+    }
+
+    /// Returns true if the stream is open at both ends.
+    private func isServed(_ stream: SubscriptionStream) -> Bool {
+        stream.subscription != nil && !stream.hasFailed && stream.server.incarnation == stream.serverIncarnation
+    }
+
+    private func start(_ stream: SubscriptionStream) {
+        guard isServed(stream), let subscription = stream.subscription else { return }
+        let server = stream.server
+        let release = server.identity.release
+        var read = subscription.read
+        if release < subscription.agent.identity.release {
+            read.oldestOnTheWay = min(release, read.oldestOnTheWay ?? release)
+        }
+        let caller = Caller.itself(subscription.agent, id: requests.takeInternalID(), purpose: "subscribe", at: now)
+        if let error = refusal(of: .read(read), at: server, for: ReplyTarget(caller: caller)) {
+            return send(.failure(error), on: stream)
+        }
+        guard read.options.datacenter != server.identity.datacenter else {
+            return startPublishing(read, to: stream, until: now + server.configuration.performance.rpcHoldTimeout)
+        }
+        let forwarded = Subscription(at: server, to: read, in: read.options.datacenter) {
+            [unowned self, weak stream] event in if let stream { send(event, on: stream) }
+        }
+        forwarded.view = subscription.view
+        stream.forwarded = forwarded
+        attempt(forwarded)
+    }
+
+    /// Sends the first result, and watches for changes. A server that has never had a leader waits for one first.
+    private func startPublishing(_ read: Read, to stream: SubscriptionStream, until limit: Instant) {
+        let agent = stream.server
+        guard isServed(stream), let subscriber = stream.subscription?.agent, let server = agent.server else { return }
+        guard canAnswerLocally(.read(read), at: agent, server) else {
+            guard now < limit else { return send(.failure(.noClusterLeader), on: stream) }
+            let pause = max(agent.configuration.performance.rpcHoldTimeout / 16, .milliseconds(1))
+            return later(pause, at: agent) { [unowned self] in startPublishing(read, to: stream, until: limit) }
+        }
+        let query = parked.add(subscriber: subscriber.number, at: agent.number, .subscription(stream, read))
+        stream.query = query.id
+        publish(read, to: stream, query)
+    }
+
+    /// Runs a subscription's read, and sends the result.
+    func publish(_ read: Read, to stream: SubscriptionStream, _ query: ParkedQuery) {
+        guard let server = stream.server.server else { return }
+        var view = view(for: read, at: stream.server, on: server, earlierRuns: 0)
+        view.watch = WatchSet()
+        if stream.server.requests.acl.isEnabled { view.watchTokens() }
+        do {
+            let reply = try read.run(&view)
+            parked.rewatch(query, keys: view.watch.keys)
+            query.runs += 1
+            send(.success(Subscription.Update(reply: reply, origin: stream)), on: stream)
+        } catch {
+            // Older servers don't check the token when it changes. They only ask the agent to subscribe again.
+            let resets = query.runs > 1 && error.status == .forbidden && !server.store.release.has(.streamTokenErrors)
+            send(.failure(resets ? .streamReset : error), on: stream)
+        }
+    }
+
+    private func stopPublishing(to stream: SubscriptionStream) {
+        if let id = stream.query.take(), let query = parked[id] { parked.remove(query) }
+        if let forwarded = stream.forwarded.take() { cancel(forwarded) }
+    }
+
+    /// Ends all streams that a server serves.
+    func failStreams(to server: Agent, with error: ConsulError) {
+        for agent in agents {
+            for stream in agent.streamConnections.streams where stream.server === server {
+                send(.failure(error), on: stream)
+            }
+        }
+    }
+
+    /// Sends an event to the subscriber. An error ends the stream.
+    private func send(_ event: Subscription.Event, on stream: SubscriptionStream) {
+        guard let agent = stream.subscription?.agent, !stream.hasFailed else { return }
+        var event = event
+        switch event {
+        case .success(var update):
+            let release = stream.server.identity.release
+            if release < agent.identity.release {
+                update.reply.oldestOnTheWay = min(release, update.reply.oldestOnTheWay ?? release)
+                event = .success(update)
+            }
+        case .failure:
+            stream.deliveredIndex = stream.appliedIndex
+            stream.hasFailed = true
+            stopPublishing(to: stream)
+        }
+        if stream.server === agent { return received(event, on: stream) }
+        stream.pendingEvent = event
+        sendPendingEvent(of: stream, to: agent)
+    }
+
+    private func sendPendingEvent(of stream: SubscriptionStream, to agent: Agent) {
+        let server = stream.server
+        guard links[agent.machine] == .running, links.passes(from: server.machine, to: agent.machine),
+            let event = stream.pendingEvent.take()
+        else { return }
+        let arrival = max(now + machines.travelTime(from: server.machine, to: agent.machine), stream.lastArrival ?? now)
+        stream.lastArrival = arrival
+        sendMessage(of: stream, to: agent, after: arrival - now) { [unowned self] in received(event, on: stream) }
+    }
+
+    /// Sends a message of a stream. A paused clock advances for it if that is quick, or if a client waits for it.
+    private func sendMessage(
+        of stream: SubscriptionStream, to agent: Agent, after delay: Duration, _ arrived: @escaping () -> Void
+    ) {
+        let isAwaited = stream.subscription?.view.map { $0.latest == nil || hasQueries($0) } ?? false
+        if isAwaited || delay <= Self.longestLead { requests.expectStreamMessage(at: now + delay) }
+        machines.send(to: agent.machine, after: delay, arrived)
+    }
+
+    // MARK: Changes of links and processes
+
+    /// Checks all streams after a change of links, or those of an agent whose process has changed.
+    func reviewStreams(at changed: Agent?) {
+        if let changed, !changed.identity.isServer {
+            for stream in changed.streamConnections.streams { review(stream, of: changed) }
+            return
+        }
+        for agent in agents { for stream in agent.streamConnections.streams { review(stream, of: agent) } }
+    }
+
+    private func review(_ stream: SubscriptionStream, of agent: Agent) {
+        guard links[agent.machine] != .dead else { return close(stream) }
+        let server = stream.server
+        guard stream.subscription != nil, server !== agent else { return }
+        if links[server.machine] == .dead { send(.failure(.streamEndOfFile), on: stream) }
+        if isSilent(server, for: agent) {
+            if stream.keepAlive == nil { startKeepAlive(of: stream, at: agent) }
+            return
+        }
+        guard let keepAlive = stream.keepAlive.take() else { return sendPendingEvent(of: stream, to: agent) }
+        machines.cancel(keepAlive.event)
+        // TCP retransmits after a pause.
+        let pause = random.streams.duration(upTo: min(now - keepAlive.silentSince, RPCNetwork.retransmissionPause))
+        machines.schedule(at: now + pause) { [unowned self] in
+            guard stream.subscription != nil, !isSilent(server, for: agent) else { return }
+            if stream.isRequestPending { sendRequest(of: stream, from: agent) }
+            sendPendingEvent(of: stream, to: agent)
+        }
+    }
+
+    private func isSilent(_ server: Agent, for agent: Agent) -> Bool {
+        guard server !== agent else { return false }
+        return links[server.machine] == .frozen || !links.passesBothWays(between: agent.machine, and: server.machine)
+    }
+
+    private func startKeepAlive(of stream: SubscriptionStream, at agent: Agent) {
+        stream.deliveredIndex = stream.appliedIndex
+        let deadline = keepAliveDeadline(of: stream, at: agent)
+        let event = machines.schedule(at: deadline, on: agent.machine) { [unowned self] in
+            received(.failure(.keepAliveFailed), on: stream)
+        }
+        stream.keepAlive = (event, deadline, now)
+    }
+
+    /// Returns the time at which a silent server's connection is closed. All streams to a server share one connection.
+    /// Without streams it has no pings, so the first stream causes one at once.
+    private func keepAliveDeadline(of stream: SubscriptionStream, at agent: Agent) -> Instant {
+        let connections = agent.streamConnections
+        let sibling = connections.streams.first { $0.server === stream.server && $0.keepAlive != nil }
+        if let deadline = sibling?.keepAlive?.deadline { return deadline }
+        guard !stream.isRequestPending, let lastReceived = connections.lastReceived[stream.server.number] else {
+            return now + Self.keepAliveTimeout
+        }
+        let interval = Self.keepAliveInterval.nanoseconds
+        let pings = (now - lastReceived).nanoseconds / interval + 1
+        return lastReceived + .nanoseconds(pings * interval) + Self.keepAliveTimeout
+    }
+}

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: MIT
+
+import TestSupport
+import Testing
+
+@testable import FakeConsul
+
+/// Client agents and followers retry calls that exceed a rate limit, so callers mostly wait instead of failing.
+struct RateLimitRetryTests {
+    private func cluster(servers: Int = 3, _ limits: String) throws -> TestWorld {
+        let json = #"{"limits":{"request_limits":{"mode":"enforcing",\#(limits)}},"performance":{"raft_multiplier":5}}"#
+        let world = try TestWorld(servers: servers, clients: 1, json: json)
+        world.advance(by: .seconds(10))
+        return world
+    }
+
+    @Test func write_failsAtOnceAtTheLeader_andWaitsAtAFollower() throws {
+        let world = try cluster(#""write_rate":2"#)
+        let leader = try require(world.leader)
+        let follower = try require(world.cluster.serverAgents.first { $0 !== leader })
+        let direct = try (0..<21).map { _ in try require(world.send("PUT", "/v1/kv/a", at: leader.name)) }
+        expectEqual(direct.last?.status, 503)
+        expectEqual(direct.last?.after, .zero)
+        let forwarded = try (0..<40).map { _ in try require(world.send("PUT", "/v1/kv/a", at: follower.name)) }
+        expect(forwarded.allSatisfy { $0.status == 200 && $0.seconds < 3.1 }, "\(forwarded.map(\.seconds))")
+        expect(forwarded.map(\.seconds).reduce(0, +) > 19)
+    }
+
+    @Test func readsAndDNS_waitAtAClientAgent() throws {
+        let world = try cluster(servers: 1, #""read_rate":2"#)
+        let start = world.now
+        for _ in 0..<40 { expectEqual(world.send("GET", "/v1/kv/a", at: "c1")?.status, 404) }
+        for _ in 0..<20 { expectEqual(world.askDNS("consul.service.consul", at: "c1")?.code, .noError) }
+        expect(world.now - start > .seconds(19))
+    }
+
+    @Test func read_failsAfterTheHoldTimeout_whenTheLimitNeverAllowsIt() throws {
+        let world = try cluster(#""read_rate":0"#)
+        let answer = try require(world.send("GET", "/v1/kv/a", at: "c1"))
+        expectEqual(answer.status, 429)
+        expect((7.0...21.1).contains(answer.seconds), "\(answer.seconds)")
+    }
+
+    /// A real cluster accepted 8 writes a second, and rejected 1.2 to 1.6% of them and 3% of the renewals.
+    @Test func flood_slowsWritersAndRenewals_butHardlyFailsThem() throws {
+        let world = try cluster(#""write_rate":10"#)
+        let sessions = try (0..<10).map { _ in
+            try require(world.json("PUT", "/v1/session/create", #"{"TTL":"10s"}"#, at: "c1").at("/ID")?.text)
+        }
+        let end = world.now + .seconds(40)
+        var statuses: [Int] = []
+        func repeatPut(_ target: String, every interval: Duration) {
+            guard world.now < end else { return }
+            let next = world.now + interval
+            world.send("PUT", target, at: world["c1"].number) { response in
+                statuses.append(response?.status.code ?? 0)
+                world.embedded.after(max(.zero, next - world.now)) { repeatPut(target, every: interval) }
+            }
+        }
+        for number in 0..<6 { repeatPut("/v1/kv/k\(number)", every: .milliseconds(100)) }
+        for session in sessions { repeatPut("/v1/session/renew/" + session, every: .seconds(5)) }
+        world.advance(by: .seconds(40))
+        expect((400...520).contains(statuses.count), "\(statuses.count)")
+        expect(statuses.count { $0 != 200 } * 100 < statuses.count * 5, "\(statuses.filter { $0 != 200 })")
+        expect(try require(world.leader?.server).store.sessions.all.count >= 8)
+    }
+
+    @Test func antiEntropy_waitsForTheLimit() throws {
+        let world = try cluster(#""write_rate":2"#)
+        let leader = try require(world.leader)
+        for number in 0..<40 {
+            try world.json("PUT", "/v1/agent/service/register", #"{"ID":"w\#(number)","Name":"web"}"#, at: "c1")
+        }
+        world.advance(by: .seconds(3))
+        expectEqual(
+            world.send("GET", "/v1/catalog/service/web", at: leader.name)?.text.split(separator: "ServiceID").count, 41)
+    }
+
+    @Test func server_limitsItsOwnClients_withRPCRate() throws {
+        let world = try TestWorld(json: #"{"limits":{"rpc_rate":1,"rpc_max_burst":10}}"#)
+        let last = (0..<11).map { _ in world.text("GET", "/v1/kv/a") }.last
+        expectEqual(last?.status, 429)
+        expectEqual(last?.text, "RPC rate limit exceeded")
+    }
+}

@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: MIT
+
+import TestSupport
+import Testing
+
+@testable import FakeConsul
+
+/// A server gives up another datacenter at its periodic rebalance, not when gossip notices the failure.
+struct LostDatacenterTests {
+    private let world: TestWorld
+    private let target = "/v1/kv/a?dc=dc2"
+    private let offline = "Remote DC has no server currently reachable"
+
+    init() throws {
+        world = try TestWorld(datacenters: "dc1=1,dc2=1")
+        expectEqual(world.send("GET", target, at: "s1")?.status, 404)
+    }
+
+    private func awaitGossip() {
+        expect(
+            world.wait(.seconds(70)) { world.cluster.memberStatus(of: world["s1.dc2"], seenBy: world["s1"]) == .failed }
+        )
+    }
+
+    @Test func killedServer_refusesConnections_untilTheRebalance() {
+        world.cluster.crash(world["s1.dc2"])
+        awaitGossip()
+        expectEqual(world.send("GET", target, at: "s1")?.text.hasSuffix("connect: connection refused"), true)
+        world.advance(by: .seconds(90))
+        expectEqual(world.send("GET", target, at: "s1")?.text, offline)
+        expectEqual(world.send("GET", "/v1/catalog/datacenters", at: "s1")?.text.contains("dc2"), true)
+    }
+
+    @Test func frozenServer_makesRequestsHang_untilTheRebalance_andIsUsedAgainAfterItsThaw() {
+        let start = world.now
+        world.cluster.freeze(world["s1.dc2"])
+        awaitGossip()
+        // By now, a failed keep-alive has closed the old connection.
+        world.advance(by: .seconds(6))
+        expect(world.send("GET", target, at: "s1", within: .seconds(12)) == nil)
+        expect(world.wait(.seconds(170)) { world["s1"].remoteServers["dc2"]?.isOffline == true })
+        expect((Duration.seconds(110)...(.seconds(150))).contains(world.now - start), "\(world.now - start)")
+        expectEqual(world.send("GET", target, at: "s1", within: .zero)?.text, offline)
+        world.cluster.thaw(world["s1.dc2"])
+        world.advance(by: .seconds(60))
+        expectEqual(world.send("GET", target, at: "s1")?.status, 404)
+    }
+
+    @Test func rebalance_continuesAfterACheckpoint() throws {
+        let servers = ["dc1", "dc2"].map {
+            (name: "s-\($0)", settings: #""server":true,"bootstrap_expect":1,"datacenter":"\#($0)""#)
+        }
+        let world = TestWorld(try .deployed(servers))
+        world.advance(by: .seconds(20))
+        _ = try require(world.change { try $0.takeCheckpoint() })
+        world.cluster.crash(world.cluster.agents[1])
+        world.advance(by: .seconds(110))
+        expectEqual(world.send("GET", target, at: world.cluster.agents[0].name)?.text, offline)
+    }
+
+    @Test func restartedServer_hasNoPathToTheLostDatacenter() {
+        world.cluster.crash(world["s1.dc2"])
+        world.cluster.crash(world["s1"])
+        world.cluster.restart(world["s1"])
+        world.advance(by: .seconds(20))
+        expectEqual(world.send("GET", target, at: "s1")?.text, "No path to datacenter")
+    }
+}
