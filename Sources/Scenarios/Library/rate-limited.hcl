@@ -1,4 +1,4 @@
-about   = "An import writes far too much. Its own agent refuses most of that, so the servers have room for the orders."
+about   = "An import writes far too much. Its own agent rejects the excess, so the orders don't wait for the servers' limit."
 servers = 3
 clients = 2
 lasts   = "20s"
@@ -14,5 +14,6 @@ config {
 load "import" { writers = 20  rate = "5/s"  keys = "import/"  via = "c1" }
 load "orders" { writers = 3   rate = "1/s"  keys = "orders/"  via = "c2" }
 
-expect { that = "errors of import > 10%" }
+expect { that = "slowest of orders < 1s" }
 expect { that = "errors of orders = 0" }
+expect { that = "errors of import > 10%" }

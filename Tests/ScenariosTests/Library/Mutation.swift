@@ -83,10 +83,8 @@ struct Mutation: Sendable {
             #"key = "color" }"#, in: "snapshot-restore",
             with: #"key = "color"  habit = "ignores an index that goes back" }"#),
         .replacing(#"servers = 5"#, in: "split-brain", with: #"servers = 4"#),
-        .adding(#"load "rude" { watchers = 3  service = "web"  habit = "no back-off" }"#, to: "thundering-herd"),
-        .replacing(
-            #"token = "22222222-2222-2222-2222-222222222222" }"#, in: "token-revoked",
-            with: #"token = "22222222-2222-2222-2222-222222222222"  habit = "no back-off" }"#),
+        .adding(#"load "rude" { watchers = 3  key = "color"  habit = "no back-off" }"#, to: "thundering-herd"),
+        .replacing(#"key     = "color""#, in: "token-revoked", with: #"key     = "color"  habit = "no back-off""#),
         .replacing(#"upgrade = "all""#, in: "upgrade", with: #"waits = false  upgrade = "all""#),
         .replacing("waits = false", in: "upgrade-in-a-hurry", with: "waits = true"),
         .replacing(

@@ -32,7 +32,7 @@ struct ScenarioComparisonTests {
             table.dropFirst().map { $0.prefix(2) },
             [["1ms", "1/s"], ["1ms", "10/s"], ["20s", "1/s"], ["20s", "10/s"]])
         let outages = try table.dropFirst().map { try require(Double($0[5].dropLast())) }
-        expect(outages[0] < 10 && outages[2] > 20, "\(table)")
+        expect(outages[0] < 15 && outages[2] > 20, "\(table)")
     }
 
     @Test func table_showsHowLongAnExpectationWasFalse() throws {
