@@ -142,6 +142,7 @@ extension Cluster {
     func topologyChanged(at agent: Agent? = nil) {
         reviewRest()
         rpc.linksChanged(at: agent)
+        reviewStreams(at: agent)
         reviewGossip(at: agent)
         linkQualitiesChanged()
         if !instances.isEmpty { effects.append(.adjustConnections(instance: nil)) }
