@@ -8,7 +8,7 @@ import Testing
 @Suite(.enabled(if: TLSFixtures.hasLibrary)) struct TLSContextTests {
     private func refusal(_ settings: AgentConfiguration.TLS.Listener) -> String {
         do throws(IOError) {
-            _ = try TLSContext.server(settings)
+            _ = try TLSContext.server(settings, TLSMaterial(settings))
             return ""
         } catch { return error.message }
     }

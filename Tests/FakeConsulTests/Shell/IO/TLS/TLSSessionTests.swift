@@ -27,7 +27,7 @@ import Testing
                 own.certFile = TLSFixtures.path("\(client).pem")
                 own.keyFile = TLSFixtures.path("\(client)-key.pem")
             }
-            server = try require(TLSSession.accepting(try .server(settings)))
+            server = try require(TLSSession.accepting(try .server(settings, TLSMaterial(settings))))
             self.client = try require(
                 TLSSession.connecting(try .client(own, verifies: true), to: host, protocols: protocols))
         }
@@ -117,7 +117,7 @@ import Testing
 
     /// A client's first bytes, spoilt in every place, fail the handshake or do nothing, and no more.
     @Test func corruptClientHello_neverCrashes() throws {
-        let context = try TLSContext.server(TLSFixtures.settings())
+        let context = try TLSContext.server(TLSFixtures.settings(), TLSMaterial(TLSFixtures.settings()))
         let hello = try Pair(TLSFixtures.settings()).client.output
         for place in hello.indices {
             let server = try require(TLSSession.accepting(context))

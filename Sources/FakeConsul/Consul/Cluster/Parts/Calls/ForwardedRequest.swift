@@ -81,7 +81,9 @@ struct ServerList: Sendable, BinaryRecord {
     /// Returns the time until the next shuffle: two to three minutes, or longer if a server would get more than 64 new
     /// connections a second (`consul agent/router/manager.go delayer`).
     func rebalanceDelay(members: Int, using random: inout SeededRandom) -> Duration {
-        max(random.duration(in: Self.minRebalanceDelay..<(.seconds(180))), .seconds(members) / (64 * max(1, order.count)))
+        max(
+            random.duration(in: Self.minRebalanceDelay..<(.seconds(180))),
+            .seconds(members) / (64 * max(1, order.count)))
     }
 
     mutating func fields(_ io: inout some BinaryFields) { io(&order, &isOffline, &rebalanceAt) }
