@@ -56,9 +56,17 @@ struct RSATests {
         try expectEqual(RSAPrivateKey(pkcs1: key.pkcs1), key)
     }
 
+    @Test func privateKey_isRejected_ifAFactorIsOne() {
+        // The version, the modulus, both exponents, and the factors.
+        let numbers: [UInt8] = [0, 15, 3, 3, 1, 15]
+        let key = DERWriter.sequence { der in for number in numbers { der.unsigned([number]) } }
+        expect((try? RSAPrivateKey(pkcs1: key)) == nil)
+    }
+
     @Test func strangeKeys_areRefused() {
         #expect(throws: CryptoError.self) { try RSAPublicKey(modulus: [], exponent: [3]) }
         #expect(throws: CryptoError.self) { try RSAPublicKey(modulus: [4], exponent: [3]) }
+        #expect(throws: CryptoError.self) { try RSAPublicKey(modulus: [1], exponent: [3]) }
         #expect(throws: CryptoError.self) { try RSAPublicKey(modulus: [0xff, 0xff], exponent: [1]) }
         #expect(throws: CryptoError.self) { try RSAPublicKey(modulus: [0xff, 0xff], exponent: [1, 0, 0, 0, 1]) }
         #expect(throws: CryptoError.self) {

@@ -12,7 +12,8 @@ struct RSAPublicKey: Sendable, Equatable {
     init(modulus: [UInt8], exponent: [UInt8]) throws(CryptoError) {
         self.modulus = BigEndian.trimmed(modulus)
         self.exponent = BigEndian.trimmed(exponent)
-        guard let last = self.modulus.last, last & 1 == 1, BigEndian.bitCount(self.modulus) <= Self.largest else {
+        let bits = BigEndian.bitCount(self.modulus)
+        guard let last = self.modulus.last, last & 1 == 1, bits > 1, bits <= Self.largest else {
             throw CryptoError("crypto/rsa: unsupported modulus")
         }
         guard BigEndian.bitCount(self.exponent) <= 31, let last = self.exponent.last, last & 1 == 1,
@@ -86,6 +87,7 @@ extension RSAPrivateKey {
         publicKey = try RSAPublicKey(modulus: fields.readUnsigned(), exponent: fields.readUnsigned())
         exponent = try fields.readUnsigned()
         primes = [try fields.readUnsigned(), try fields.readUnsigned()]
+        guard primes.allSatisfy({ BigEndian.bitCount($0) > 1 }) else { throw CryptoError("crypto/rsa: invalid prime") }
         guard BigEndian.multiply(primes[0], primes[1]) == publicKey.modulus else {
             throw CryptoError("crypto/rsa: invalid modulus")
         }

@@ -89,6 +89,14 @@ struct RemoteKeysTests {
         expectEqual(login(loginBody(by: next, keyID: "other")), invalid)
     }
 
+    @Test func keyWithAModulusOfOne_verifiesNothing() {
+        publish([#"{"kty":"RSA","n":"AQ","e":"AQAB"}"#])
+        setUp()
+        // The header is {"alg":"RS256"}, and the signature has one byte, like the modulus.
+        let body = #"{"AuthMethod":"m","BearerToken":"eyJhbGciOiJSUzI1NiJ9.e30.AQ"}"#
+        expectEqual(login(body), "error verifying token: failed to verify id token signature")
+    }
+
     private static let refused =
         #"fetching keys oidc: get keys failed Get "\#(keysURL)": dial tcp 127.0.0.1:4646: connect: connection refused"#
     private static let uninitialized =
