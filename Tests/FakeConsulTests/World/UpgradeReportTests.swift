@@ -38,6 +38,18 @@ struct UpgradeReportTests {
         try UpgradeReport(Recording(recorded.bytes), from: .v1_16, to: .v1_22)
     }
 
+    @Test func closedIdleStreams_dependOnTheServersRelease() throws {
+        let settings = #"disable_coordinates = true simulation { consul_version = "2.0.3" servers = 1 clients = 1 }"#
+        let recorded = try RecordedWorld(settings, seed: 1)
+        for _ in 0..<3 {
+            _ = recorded.world.send("PUT", "/v1/kv/a", "x", at: "c1")
+            recorded.world.advance(by: .seconds(20))
+        }
+        let report = try UpgradeReport(Recording(recorded.bytes), to: require(ConsulRelease("2.0.4")))
+        let withNewLeader = try require(report.mixed.first { $0.to == report.to })
+        expectEqual(withNewLeader.findings.map(\.change), [.idleStreamsClosed], "\(report)")
+    }
+
     @Test func changesOfConsul2_areNamed() throws {
         let recorded = try RecordedWorld(#"simulation { consul_version = "1.22" }"#, seed: 1)
         recorded.send("PUT", "/v1/catalog/register", #"{"Node":"n","Address":"a","Service":{"Service":"web"}}"#)

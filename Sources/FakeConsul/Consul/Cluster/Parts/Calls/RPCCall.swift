@@ -82,7 +82,9 @@ final class RPCConnection {
 
     /// The time after which the server closes an idle stream; nil if it never does.
     private var streamTimeout: Duration? {
-        guard target.identity.release.has(.idleStreamsClosed) else { return nil }
+        // An upgrade report gives the servers' stores another release than the agents that get the requests.
+        let release = target.server?.store.release ?? target.identity.release
+        guard release.has(.idleStreamsClosed) else { return nil }
         let timeout = target.configuration.limits.rpcHandshakeTimeout
         return timeout > .zero ? timeout : nil
     }
