@@ -117,8 +117,8 @@ extension Host {
         return "    " + AgentConfiguration.aligned("Timing") + ": " + timing + "\n"
     }
 
-    /// The end of the banner: the timing, the instances, where the page is, a line to paste into a shell, and Consul's last line
-    /// before the log.
+    /// The end of the banner: the timing, the instances, the web UI's address, a line to paste into a shell, and
+    /// Consul's last line before the log.
     var bannerEnd: String {
         let port = RunningSimulation.ports.lowerBound
         let shell =

@@ -132,8 +132,8 @@ package struct ScenarioComparison: Sendable {
         }
     }
 
-    /// The same as JSON. Shares are in percent, and times in milliseconds. `cut_off` names the columns whose numbers are
-    /// only lower bounds.
+    /// The same as JSON. Shares are in percent, and times in milliseconds. `cut_off` names the columns whose numbers
+    /// are only lower bounds.
     package var json: String {
         let rows = rows.map { values, runs -> JSONValue in
             let sums = titles.indices.map { Self.sum(runs, $0) }

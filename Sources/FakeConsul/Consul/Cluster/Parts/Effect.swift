@@ -2,7 +2,7 @@
 
 /// Something that the core asks the shell to do.
 indirect enum Effect {
-    /// Send this answer. Every accepted request gets exactly one, unless its client hung up.
+    /// Send this answer. Every accepted request gets exactly one, unless it was cancelled when its client hung up.
     case respond(RequestID, Response)
     /// Store this change of an agent's server, before sending any answer that follows among the effects.
     case keep(agent: Int, DurableChange)
