@@ -7,11 +7,11 @@ given { save = "backup" }
 
 load "pages" { watchers = 10  key = "color" }
 
-step { at    = "2s"              put     = "visits"   value     = "many"  times = 99  every = "50ms" }
+step { at    = "2s"              put     = "visits"   value     = "many"  times = 300  every = "15ms" }
 step { at    = "8s"              put     = "color"    value     = "red" }
 step { at    = "10s"             restart = "servers"  wipe_data = true }
 step { after = "leader elected"  restore = "backup" }
-step { at    = "12m"              put     = "color"    value     = "green" }
+step { at    = "12m"             put     = "color"    value     = "green" }
 
 # A blocking query that waits for the old index ends after five minutes. If it times out on its way, the client repeats it once.
 expect { at   = "690s"  that = "outdated of pages = 0"  within = "500ms" }

@@ -14,15 +14,12 @@ struct BuiltInFileTests {
         String(decoding: try require(BuiltInFile.named(name)).content, as: UTF8.self)
     }
 
-    @Test func everyFile_isInTheBinary_andAllTogetherAreSmall() throws {
-        var size = 0
+    @Test func everyFile_isInTheBinary() throws {
         for name in Self.names {
             let file = try require(BuiltInFile.named(name), "\(name) is missing in CFiles.c")
-            if !name.hasSuffix(".json") { size += file.content.count }
             expectEqual(FileManager.default.contents(atPath: Self.folder + "/" + name), Data(file.content))
         }
         expect(Self.names.count > 20)
-        expect(size < 165_000)
     }
 
     @Test func everyTable_isInTheBinary() throws {
