@@ -219,6 +219,7 @@ final class World {
             return true
         }
         let isAnswered = clientHungUpOnWire(id) ?? cluster.clientHungUp(id)
+        if isAnswered, cluster.requests.open.contains(id) { cluster.requests.abandon(id) }
         // A frozen agent learns that later.
         let isFrozen = cluster.journal.open(id).map { cluster.links[MachineID($0.agent)] == .frozen } ?? false
         if !isAnswered || isFrozen { cluster.journal.ended(id, .hangUp, now: cluster.now) }

@@ -90,4 +90,15 @@ struct PausedClockTests {
         world.embedded.carryOut()
         expectEqual(try DNSDecoder.decode(try require(answer)).answers.count, 3)
     }
+
+    @Test func write_needsNoAdvance_afterAClientHasHungUpOnAFrozenAgent() throws {
+        let world = try TestWorld(servers: 3, clients: 1)
+        let fault = try world.inject(.pause("c1"))
+        world.hangUp(world.submit("GET", "/v1/kv/other?index=999999", at: "c1"))
+        expectEqual(Self.send("PUT", "/v1/kv/a", "", at: 0, in: world)?.status.code, 200)
+        world.undo(fault)
+        world.advance(by: .seconds(1))
+        expectEqual(Self.send("PUT", "/v1/kv/a", "", at: 0, in: world)?.status.code, 200)
+        expectEqual(world.cluster.blockedClientCount, 0)
+    }
 }

@@ -85,9 +85,10 @@ extension Cluster {
 
     /// Cancels the request of a client that has closed or half-closed its connection.
     ///
-    /// - Returns: true if the request still gets a response, because its write is already in the log. The client may
-    ///   have closed only its own half of the connection.
+    /// - Returns: true if the request still gets a response, because its write is already in the log or its agent is
+    ///   frozen. It then stays open. The client may have closed only its own half of the connection.
     func clientHungUp(_ id: RequestID) -> Bool {
+        if requests.open.contains(id), !requests.isAwaiting(id), parked.query(of: id) == nil { return true }
         let wasWaiting = requests.forget(id)
         if leaveParked(id) { return false }
         for number in requests.streamingAgents where agents[number].streams.contains(where: { $0.id == id }) {

@@ -64,7 +64,8 @@ struct RequestBook {
 
     /// Removes a request that has its answer. Returns false if it was not open.
     @discardableResult mutating func close(_ id: RequestID) -> Bool {
-        if ignoringHangUps.remove(id) != nil { abandoned.remove(id) }
+        ignoringHangUps.remove(id)
+        abandoned.remove(id)
         return open.remove(id) != nil
     }
 
