@@ -155,12 +155,17 @@ extension Cluster {
             error.isNoLeader || isRetriedRateLimit(request, error)
                 || (request.isRead && (error.isEndOfFile || isLostGRPC(request, error)))
         else { return false }
-        let ceiling = (holdTimeout.nanoseconds / 16) << Int64(min(request.tries - 1, 16))
+        let ceiling = firstRetryPause(of: request.agent).nanoseconds << Int64(min(request.tries - 1, 16))
         let least = min(request.previousWait.nanoseconds, ceiling)
         request.previousWait = .nanoseconds(least + Int64(random.retries.below(UInt64(max(1, ceiling - least)))))
         request.tries += 1
         keep(request, for: request.previousWait)
         return true
+    }
+
+    /// Returns a sixteenth of the hold timeout, but at least a millisecond, so that time passes between retries.
+    func firstRetryPause(of agent: Agent) -> Duration {
+        max(agent.configuration.performance.rpcHoldTimeout / 16, .milliseconds(1))
     }
 
     /// Returns true for the rate limit error that an agent retries. A client agent tries the next server after a 429,
@@ -196,6 +201,12 @@ extension Cluster {
 
     private func retry(_ request: ForwardedRequest) {
         requests.retry(request)
+        let machine = request.agent.machine
+        switch links[machine] {
+        case .running: break
+        case .frozen: return machines.hold(on: machine) { [unowned self] in retry(request) }
+        case .dead: return
+        }
         let caller = request.replyTarget.caller
         if caller.isClient, !requests.isAwaiting(caller.id) { return }
         journal.held(caller.id, for: now - request.startedAt)

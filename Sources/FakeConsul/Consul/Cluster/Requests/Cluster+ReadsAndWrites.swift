@@ -22,7 +22,7 @@ extension Cluster {
                     return try runRead(read, on: agent, server, for: replyTarget)
                 }
                 guard now < limit else { throw .notReadyForConsistentReads }
-                let pause = agent.configuration.performance.rpcHoldTimeout / 16
+                let pause = firstRetryPause(of: agent)
                 resumeRequest(after: pause, at: agent) { [unowned self] in
                     confirm(read, on: agent, server, for: replyTarget, until: limit)
                 }

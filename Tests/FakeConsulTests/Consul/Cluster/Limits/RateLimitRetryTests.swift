@@ -82,4 +82,48 @@ struct RateLimitRetryTests {
         expectEqual(last?.status, 429)
         expectEqual(last?.text, "RPC rate limit exceeded")
     }
+
+    @Test func frozenFollower_retriesOnlyWhenItResumes() throws {
+        let world = try cluster(#""write_rate":1"#)
+        let leader = try require(world.leader)
+        let follower = world.follower
+        for _ in 0..<11 { _ = world.put("flood", "x", at: leader.name) }
+        let id = world.submit("PUT", "/v1/kv/a", "late", at: follower.name)
+        world.advance(by: .milliseconds(5))
+        expect(world.cluster.requests.pausedClients == 1)
+        try world.inject(.pause(.named(follower.name)), for: .seconds(3))
+        world.change { world in
+            var configuration = leader.configuration
+            configuration.limits.requests.mode = "disabled"
+            world.reload(leader.number, with: configuration)
+        }
+        world.advance(by: .seconds(2))
+        expectEqual(world.value(of: "a", at: leader.name), nil)
+        expectEqual(world.answer(to: id, within: .seconds(2))?.response.status, .ok)
+    }
+
+    @Test func clientAgent_reachesItsServerAgain_afterItWasKilledBeforeARetry() throws {
+        let world = try cluster(servers: 1, #""read_rate":0"#)
+        _ = try require(world.advance(upTo: .seconds(60)) { world.cluster.requests.hasPaused(of: world["c1"]) })
+        try world.inject(.crash("c1"), for: .seconds(20))
+        world.advance(by: .seconds(30))
+        expect(world.put("a", "1", at: "c1"))
+    }
+
+    @Test func retry_takesTime_withoutAHoldTimeout() throws {
+        let world = try TestWorld(servers: 3, json: #"{"performance":{"rpc_hold_timeout":"0s"}}"#)
+        try world.inject(.crash("s1"))
+        try world.inject(.crash("s2"))
+        world.advance(by: .seconds(30))
+        let answer = try require(world.send("PUT", "/v1/kv/a", at: "s3"))
+        expectEqual(answer.text, "No cluster leader")
+        expect(answer.after <= .milliseconds(1))
+    }
+
+    /// A server checks its own limit before it forwards a call, and only a client agent retries that error.
+    @Test func write_failsAtOnce_atAFollowerThatExceedsItsOwnLimit() throws {
+        let world = try cluster(#""write_rate":2"#)
+        let ids = (0..<21).map { _ in world.submit("PUT", "/v1/kv/a", at: world.follower.name) }
+        expectEqual(ids.last.flatMap { world.answer(to: $0) }?.status, .tooManyRequests)
+    }
 }
