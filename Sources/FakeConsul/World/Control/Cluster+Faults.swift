@@ -224,6 +224,7 @@ extension Cluster {
             if agents.count == 1 { terminate(agent) } else if !agent.hasBegunLeave { leave(agent) }
         }
         if !state.isDown, state.isFrozen != before.isFrozen { if state.isFrozen { freeze(agent) } else { thaw(agent) } }
+        if before.gray == .stall(nil) { resumeStalledStreams(at: agent) }
         releaseBacklog(of: agent)
         if state.diskLatency == .zero { finishWrite(of: agent) }
     }

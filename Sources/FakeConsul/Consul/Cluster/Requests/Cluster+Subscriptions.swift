@@ -110,7 +110,17 @@ extension Cluster {
         case nil: start(stream)
         case .error(let text)?: send(.failure(.internal(text)), on: stream)
         case .stall(let time?)?: later(time, at: stream.server) { [unowned self] in start(stream) }
-        case .stall(nil)?: break
+        case .stall(nil)?: stream.isStalled = true
+        }
+    }
+
+    /// Handles the streams that a server has stalled, after its faults have changed. Unlike RPCs, they have no timeout.
+    func resumeStalledStreams(at server: Agent) {
+        for agent in agents {
+            for stream in agent.streamConnections.streams where stream.server === server && stream.isStalled {
+                stream.isStalled = false
+                later(.zero, at: server) { [unowned self] in accept(stream) }
+            }
         }
     }
 
@@ -148,7 +158,7 @@ extension Cluster {
         guard isServed(stream), let subscriber = stream.subscription?.agent, let server = agent.server else { return }
         guard canAnswerLocally(.read(read), at: agent, server) else {
             guard now < limit else { return send(.failure(.noClusterLeader), on: stream) }
-            let pause = max(agent.configuration.performance.rpcHoldTimeout / 16, .milliseconds(1))
+            let pause = firstRetryPause(of: agent)
             return later(pause, at: agent) { [unowned self] in startPublishing(read, to: stream, until: limit) }
         }
         let query = parked.add(subscriber: subscriber.number, at: agent.number, .subscription(stream, read))
@@ -243,7 +253,9 @@ extension Cluster {
         guard links[agent.machine] != .dead else { return close(stream) }
         let server = stream.server
         guard stream.subscription != nil, server !== agent else { return }
-        if links[server.machine] == .dead { send(.failure(.streamEndOfFile), on: stream) }
+        if links[server.machine] == .dead || server.incarnation != stream.serverIncarnation {
+            send(.failure(.streamEndOfFile), on: stream)
+        }
         if isSilent(server, for: agent) {
             if stream.keepAlive == nil { startKeepAlive(of: stream, at: agent) }
             return

@@ -205,4 +205,35 @@ struct StreamingHealthTests {
         _ = world.send("DELETE", "/v1/acl/token/" + (try require(token.at("/AccessorID")?.text)), headers: manager)
         expectEqual(try result(of: id, in: world, within: .seconds(5)).status, status)
     }
+
+    @Test func stream_starts_whenItsServerNoLongerStalls() throws {
+        let world = try cluster("dc1=1+1")
+        let fault = try world.inject(.gray("s1", .stall(nil)))
+        _ = world.submit("GET", path + "?cached", at: "c1")
+        world.advance(by: .seconds(5))
+        world.undo(fault)
+        let id = world.submit("GET", path + "?cached", at: "c1")
+        expect(try result(of: id, in: world, within: .seconds(1)).text.contains("web-1"))
+    }
+
+    @Test func stream_isOpenedAgain_whenItsServerRestartedBehindACutLink() throws {
+        let world = try cluster("dc1=1+1")
+        let partition = try world.inject(.partition([["c1"]]))
+        let crash = try world.inject(.crash("s1"))
+        let id = world.submit("GET", path + "?cached", at: "c1")
+        world.undo(crash)
+        world.undo(partition)
+        expectEqual(try result(of: id, in: world, within: .seconds(60)).status, 200)
+    }
+
+    @Test func openStream_isFreedWithItsCluster() throws {
+        weak var stream: SubscriptionStream?
+        do {
+            let world = try cluster()
+            _ = watch(world)
+            stream = world["c1"].streamConnections.streams.first
+            expect(stream != nil)
+        }
+        expect(stream == nil)
+    }
 }

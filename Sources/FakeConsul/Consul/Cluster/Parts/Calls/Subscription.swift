@@ -22,7 +22,8 @@ final class Subscription {
     let receive: (Event) -> Void
     /// The view that the results are for, possibly at another agent.
     weak var view: MaterializedView?
-    var stream: SubscriptionStream?
+    /// The agent's `StreamConnections` owns the open stream.
+    weak var stream: SubscriptionStream?
     var attempts = 0
     var hasReceived = false
     var isCancelled = false
@@ -53,6 +54,8 @@ final class SubscriptionStream {
     var forwarded: Subscription?
     /// True if the request has not been sent, because the server cannot be reached.
     var isRequestPending = true
+    /// True while a gray server holds the request back without a time limit.
+    var isStalled = false
     /// The latest event that could not be sent. Each result is complete, so it replaces earlier ones.
     var pendingEvent: Subscription.Event?
     /// True once the server has ended the stream with an error.
