@@ -8,5 +8,5 @@ load "shop" { callers = 10  service = "web"  rate = "2/s"  via = "servers" }
 
 step { at = "5s"  leave = "c1"  for = "5s" }
 
-expect { that = "outage of shop > 2s" }
+expect { that = "errors of shop > 0" }
 expect { that = "instances of web = 20"  within = "17s" }

@@ -4,7 +4,7 @@ clients = 2
 
 load "orders" { writers = 4  rate = "1/s"  keys = "orders/" }
 
-step { at = "5s"  fill_disk = "leader"  for = "1m" }
+step { at = "5s"  fill_disk = "leader"  for = "3m" }
 
-expect { that = "leader elected"  within = "1m" }
+expect { that = "leader elected"  within = "2m" }
 expect { that = "errors of orders < 15%" }

@@ -12,4 +12,5 @@ step { after = "leader elected"  register = "web"     instances = 4 }
 
 expect { that = "leader elected"        within = "20s" }
 expect { that = "outdated of shop = 0"  within = "5s" }
-expect { that = "outage of orders < 25s" }
+# The writers back off, so their outage is longer than the election.
+expect { that = "outage of orders < 40s" }

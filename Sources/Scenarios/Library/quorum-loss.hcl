@@ -13,5 +13,6 @@ step "outage" { at = "5s"  crash = "majority"  for = "30s" }
 
 expect { always = "backends of shop = 2" }
 expect { always = "backends of proxies = 2" }
-expect { that   = "outage of settings < 8s" }
+# Until gossip marks the dead servers as failed, each failed write can make an agent turn to one of them again.
+expect { that   = "outage of settings < 25s" }
 expect { after  = "outage"  that = "leader elected"  within = "20s" }

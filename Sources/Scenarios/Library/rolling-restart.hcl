@@ -10,4 +10,5 @@ step { wait = "20s"  crash = "s3"  for = "20s" }
 
 expect { that = "leader elected"  within = "20s" }
 expect { that = "elections <= 3" }
-expect { that = "outage of orders < 25s" }
+# The writers back off, so their outage is longer than the election.
+expect { that = "outage of orders < 40s" }

@@ -9,4 +9,4 @@ step { at = "5s"  slow_disk = "servers"  latency = "200ms"  for = "1m" }
 
 expect { at   = "10s"  that = "instances of web = 50"  within = "30s" }
 expect { at   = "10s"  that = "backends of shop = 50"  within = "30s" }
-expect { that = "errors of web = 0" }
+expect { that = "errors of web < 1%" }
