@@ -191,6 +191,21 @@ extension Array: BinaryCodable where Element: BinaryCodable {
     init(from reader: inout BinaryReader) throws(FormatError) { self = try Element.readList(from: &reader) }
 }
 
+extension Dictionary: BinaryCodable where Key: BinaryCodable, Value: BinaryCodable {
+    /// Equal dictionaries have equal forms.
+    func write(to writer: inout BinaryWriter) {
+        let pairs = map { ($0.binaryForm, $0, $1) }.sorted { $0.0.lexicographicallyPrecedes($1.0) }
+        writer.array(pairs) { $0.values($1.1, $1.2) }
+    }
+
+    init(from reader: inout BinaryReader) throws(FormatError) {
+        let pairs = try reader.array { (reader) throws(FormatError) in
+            (try Key(from: &reader), try Value(from: &reader))
+        }
+        self.init(pairs) { $1 }
+    }
+}
+
 extension RawRepresentable where Self: BinaryCodable, RawValue: BinaryCodable {
     func write(to writer: inout BinaryWriter) { rawValue.write(to: &writer) }
 
