@@ -120,6 +120,20 @@ struct ForwardingTests {
         expectEqual(harness.send("GET", "/v1/kv/l?stale&raw", at: follower.name)?.text, "2")
     }
 
+    /// The client agent doesn't see the connection close, and the server is still dead when the link works again.
+    @Test func connection_isReplaced_whenItsServerDiedBehindACutLink() throws {
+        let world = try TestWorld(servers: 1, clients: 1)
+        expect(world.put("k", "1", at: "c1"))
+        let cut = try world.inject(.partition([[.named("c1")]]))
+        let crash = try world.inject(.crash(.named("s1")))
+        for fault in [cut, crash] {
+            world.advance(by: .milliseconds(500))
+            world.undo(fault)
+        }
+        world.advance(by: .seconds(10))
+        expectEqual(world.send("GET", "/v1/kv/k?raw", at: "c1", within: .seconds(1))?.text, "1")
+    }
+
     @Test func healthyCluster_causesFewEvents() throws {
         let harness = try started()
         harness.advance(by: .seconds(600))

@@ -75,12 +75,9 @@ final class RPCNetwork {
 
     /// Opens the connection if the target's machine accepts it. The kernel does so even while the process is frozen.
     private func dialed(_ connection: RPCConnection) {
-        let target = connection.target
-        guard links[target.machine] != .dead, connection.targetIncarnation == target.incarnation else {
-            return fail(connection, "connect: connection refused")
-        }
+        if hasLostTarget(connection) { return fail(connection, "connect: connection refused") }
         connection.openedAt = now
-        target.metrics.count(.rpcAcceptConnection, at: now)
+        connection.target.metrics.count(.rpcAcceptConnection, at: now)
         for call in connection.calls { begin(call, on: connection) }
         noteSilence(of: connection)
     }
@@ -226,6 +223,11 @@ final class RPCNetwork {
         return !links.passesBothWays(between: ends.source, and: ends.target) || links[ends.target] == .frozen
     }
 
+    /// Returns true if the process at the other end has ended, whether it has a successor or not.
+    private func hasLostTarget(_ connection: RPCConnection) -> Bool {
+        links[connection.target.machine] == .dead || connection.targetIncarnation != connection.target.incarnation
+    }
+
     /// Starts the keep-alive timer when a connection falls silent, and stops it when the connection works again.
     private func noteSilence(of connection: RPCConnection) {
         guard let openedAt = connection.openedAt else { return }
@@ -243,10 +245,7 @@ final class RPCNetwork {
             connection.keepAlive = nil
             let silence = now - (connection.silentSince ?? now)
             connection.silentSince = nil
-            let isStuck =
-                connection.calls.contains(where: \.isStuck)
-                || connection.targetIncarnation != connection.target.incarnation
-            guard isStuck else { return }
+            guard connection.calls.contains(where: \.isStuck) || hasLostTarget(connection) else { return }
             let pause = machines.random.duration(upTo: min(silence, Self.retransmissionPause))
             machines.schedule(at: now + pause, ifOpen(connection) { [unowned self] in resume(connection) })
         }
@@ -255,8 +254,7 @@ final class RPCNetwork {
     /// Continues the calls that were stuck, because TCP retransmits.
     private func resume(_ connection: RPCConnection) {
         guard !isSilent(connection) else { return }
-        guard connection.targetIncarnation == connection.target.incarnation, links[connection.target.machine] != .dead
-        else { return close(connection) }
+        if hasLostTarget(connection) { return close(connection) }
         for call in connection.calls {
             switch call.stage {
             case .stuckRequest: sendRequest(call, on: connection)
