@@ -209,7 +209,8 @@ extension Host {
         let end: @Sendable () -> Void = { [loop] in loop.perform { (loop.core as? Host)?.endTurn(wait, left) } }
         loop.schedule(after: Self.turn) {
             // Clients in this process run on Swift's thread pool, so a turn lasts until the pool has a free thread.
-            Task.detached(operation: end)
+            // Tasks of a higher priority have a queue of their own, which can be busy while the default one is free.
+            Task.detached(priority: .userInitiated) { _ = Task.detached(operation: end) }
         }
         loop.schedule(after: Self.slowTurn, end)
     }
