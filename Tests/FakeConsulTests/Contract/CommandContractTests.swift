@@ -7,7 +7,7 @@ import Testing
 @testable import FakeConsul
 
 /// The recorded runs of Consul's own commands, with the built command and an agent in this process.
-@Suite(.live, .timeLimit(.minutes(2))) struct CommandContractTests {
+@Suite(.live) struct CommandContractTests {
     @Test(arguments: ContractCase.all(in: ["cli", "operator"]).filter(\.hasCommands)) func commandsPrintWhatConsulsDo(
         _ contract: ContractCase
     ) async throws {

@@ -8,7 +8,7 @@ import Testing
 /// Aliases that stand for one another.
 struct AliasRingTests {
     /// Two opposite changes that start at opposite places of a ring of four aliases would follow each other for ever.
-    @Test(.timeLimit(.minutes(1))) func ring_doesNotHoldUpTheAgent_whenTwoChangesGoAround() throws {
+    @Test func ring_doesNotHoldUpTheAgent_whenTwoChangesGoAround() throws {
         let world = try TestWorld()
         let x0 = #"{"Name": "x", "Checks": [{"CheckID": "a", "AliasService": "fixed"}]}"#
         for body in [

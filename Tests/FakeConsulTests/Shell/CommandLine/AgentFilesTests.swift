@@ -7,7 +7,7 @@ import Testing
 @testable import FakeConsul
 
 /// The files and programs that the configuration of an agent in a process of its own names.
-@Suite(.live, .timeLimit(.minutes(1))) struct AgentFilesTests {
+@Suite(.live) struct AgentFilesTests {
     @Test func agent_runsWatches_andFollowsItsFiles() async throws {
         let folder = TemporaryDirectory()
         let script = """

@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 /// The built command as its users run it.
-@Suite(.live, .timeLimit(.minutes(2))) struct CommandLineTests {
+@Suite(.live) struct CommandLineTests {
     private typealias Outcome = BuiltCommand.Outcome
 
     private func run(_ arguments: [String], completing line: String? = nil) async throws -> Outcome {

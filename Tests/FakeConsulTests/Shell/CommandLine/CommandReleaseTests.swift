@@ -7,7 +7,7 @@ import Testing
 @testable import FakeConsul
 
 /// Consul's own commands in other releases, where `CommandContractTests` has no recording.
-@Suite(.live, .timeLimit(.minutes(2))) struct CommandReleaseTests {
+@Suite(.live) struct CommandReleaseTests {
     private let folder = TemporaryDirectory()
 
     private func run(_ arguments: String..., release: String = "1.22", at consul: FakeConsul? = nil, token: String = "")

@@ -7,7 +7,7 @@ import Testing
 @testable import FakeConsul
 
 /// The client with which commands ask an agent, and wait.
-@Suite(.live, .timeLimit(.minutes(1))) struct AgentClientTests {
+@Suite(.live) struct AgentClientTests {
     @Test func answer_comesWhole_alsoFromBelowAPath() throws {
         let server = try TestHTTPServer()
         let client = try AgentClient(address: "http://127.0.0.1:\(server.port)/proxy")

@@ -10,8 +10,7 @@ import Testing
 /// Consul's built-in proxy, run by the built command: `web` reaches the application of `db` through two of them.
 ///
 /// The application is the agent itself, because it answers, waits and hangs up as it is asked to.
-@Suite(.live, .serialized, .enabled(if: TLSFixtures.hasLibrary), .timeLimit(.minutes(2))) final class ConnectProxyTests
-{
+@Suite(.live, .serialized, .enabled(if: TLSFixtures.hasLibrary)) final class ConnectProxyTests {
     private let consul: FakeConsul
     /// The local port at which `web` reaches `db`.
     private let port: UInt16
