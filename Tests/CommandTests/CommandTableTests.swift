@@ -13,7 +13,7 @@ struct CommandTableTests {
         for command in commands {
             expect(!command.summary().isEmpty, "\(command.name)")
             // The agent and `run` describe themselves.
-            expect(command.usage().hasPrefix("Usage: "), "\(command.name)")
+            expect(command.usage(), hasPrefix: "Usage: ", "\(command.name)")
         }
     }
 
@@ -24,7 +24,8 @@ struct CommandTableTests {
 
     @Test func helpForDeployments_hasTheirDefaults_andOffersNoAgents() {
         let usage = Subcommand.faultCommands.first { $0.name == "sim deploy" }?.usage() ?? ""
-        expect(usage.contains("Default: 5s") && !usage.contains("followers"), usage)
+        expect(usage, contains: "Default: 5s", usage)
+        expect(!usage.contains("followers"), usage)
     }
 
     @Test func everyFlagOfAgents_isDescribed() {

@@ -66,10 +66,11 @@ struct LockPlanTests {
         plan.timeout = .seconds(20)
         let lock = start(plan)
         testbed.advance(by: .seconds(19))
-        expect(lock.status == nil)
+        expectNil(lock.status)
         wait(.seconds(3), for: lock)
         expectEqual(lock.errors, ["Shutdown triggered or timeout during lock acquisition"])
-        expect(lock.status == 1 && holder.hasChild)
+        expectEqual(lock.status, 1)
+        expect(holder.hasChild)
     }
 
     @Test func otherUseOfTheKey_isRefused() {
@@ -127,7 +128,8 @@ struct LockPlanTests {
         let rival = start(plan(), child: .init(lifetime: .seconds(600)))
         wait(.seconds(1), for: lock)
         expectEqual(lock.errors, ["signal: terminated"])
-        expect(lock.status == 0 && rival.hasChild)
+        expectEqual(lock.status, 0)
+        expect(rival.hasChild)
     }
 
     @Test func waitingCommandWhoseSessionIsGone_failsWhenTheLockIsFree() throws {
@@ -141,7 +143,7 @@ struct LockPlanTests {
         wait(for: waiting)
         expectEqual(waiting.status, 1)
         expect(
-            waiting.errors.joined().hasPrefix("Lock acquisition failed: failed to acquire lock"), "\(waiting.errors)")
+            waiting.errors.joined(), hasPrefix: "Lock acquisition failed: failed to acquire lock", "\(waiting.errors)")
     }
 }
 

@@ -22,8 +22,10 @@ struct WatchPlanTests {
         let watch = PlanActor(WatchPlan(subject: try Self.key(), hasHandler: false), on: testbed)
         watch.handle(.began)
         testbed.advance(by: .seconds(1))
-        expect(watch.status == 0 && watch.requests == 1)
-        expect(watch.output.count == 1 && watch.output[0].hasPrefix("{\n    \"Key\": \"counter\",\n"))
+        expectEqual(watch.status, 0)
+        expectEqual(watch.requests, 1)
+        expectEqual(watch.output.count, 1)
+        expect(watch.output[0], hasPrefix: "{\n    \"Key\": \"counter\",\n")
     }
 
     @Test func watch_ends_whenItsHandlerFails() throws {
@@ -35,7 +37,8 @@ struct WatchPlanTests {
         }
         watch.handle(.began)
         testbed.advance(by: .seconds(2))
-        expect(watch.status == 1 && watch.errors == ["exit status 3"])
+        expectEqual(watch.status, 1)
+        expectEqual(watch.errors, ["exit status 3"])
     }
 
     @Test func serviceOfAnAgent_isFollowedByItsHash() throws {
@@ -50,14 +53,15 @@ struct WatchPlanTests {
         }
         watch.handle(.began)
         testbed.advance(by: .seconds(2))
-        expect(ports.isEmpty && !watch.errors.isEmpty)
+        expect(ports.isEmpty)
+        expect(!watch.errors.isEmpty)
         for port in ["81", "81", "82"] {
             let body = #"{"ID":"web-1","Name":"web","Port":\#(port)}"#
             expectEqual(testbed.request("PUT", "/v1/agent/service/register", body)?.status, 200)
             testbed.advance(by: .seconds(200))
         }
         expectEqual(ports, ["81", "82"])
-        expect(watch.requests < 30)
+        expectLessThan(watch.requests, 30)
     }
 
     @Test(arguments: [
@@ -76,7 +80,7 @@ struct WatchPlanTests {
         expectEqual(testbed.request("POST", "/sim/v1/failures", #"{"name":"\#(failure)"}"#, to: nil)?.status, 200)
         watch.handle(.began)
         testbed.advance(by: .seconds(60))
-        expect(watch.requests <= 3 * 60)
+        expectAtMost(watch.requests, 3 * 60)
         testbed.request("DELETE", "/sim/v1/failures", to: nil)
         testbed.advance(by: .seconds(40))
         expectEqual(testbed.request("PUT", "/v1/kv/counter", "2")?.status, 200)

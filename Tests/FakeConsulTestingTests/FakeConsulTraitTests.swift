@@ -9,12 +9,13 @@ import Testing
 struct FakeConsulTraitTests {
     @Test(.fakeConsul(servers: 3, seed: 7, paused: true)) func test_getsTheSimulationThatItAsksFor() async {
         let consul = FakeConsul.current
-        expect(consul.agents.count == 3 && consul.seed == 7)
+        expectEqual(consul.agents.count, 3)
+        expectEqual(consul.seed, 7)
         await expect(consul.kv.put("k", "v"))
     }
 
     @Test(.fakeConsul(), arguments: 1...3) func everyCase_getsANewSimulation(_: Int) async {
-        await expect(FakeConsul.current.kv.get("k") == nil)
+        await expectNil(FakeConsul.current.kv.get("k"))
         await FakeConsul.current.kv.put("k", "v")
     }
 
@@ -42,7 +43,7 @@ struct FakeConsulTraitTests {
         await expectEqual(seen.consul?.send("GET", "/v1/status/leader").status, 0)
         #if compiler(>=6.2)
         let text = try require(error.map { "\($0)" })
-        expect(text.hasPrefix("Failure() (FakeConsul ran with seed: "))
+        expect(text, hasPrefix: "Failure() (FakeConsul ran with seed: ")
         #endif
     }
 
@@ -64,7 +65,7 @@ struct FakeConsulTraitTests {
             }
         }
         let file = try require(FileManager.default.contentsOfDirectory(atPath: folder).first)
-        expect(file.hasPrefix("recording_staysIfTheTestFails-"))
+        expect(file, hasPrefix: "recording_staysIfTheTestFails-")
         try expectEqual(Recording(path: folder + "/" + file).requests.map(\.target), ["/v1/kv/k?flags=0"])
     }
 

@@ -61,7 +61,7 @@ struct ArchitectureTests {
     {
         expect(
             file.lines.first?.hasPrefix("// SPDX-License-Identifier: MIT") ?? false, "\(file.path) has no licence line")
-        expect(file.lines.count <= 400, "\(file.path) has \(file.lines.count) lines; 400 is the most")
+        expectAtMost(file.lines.count, 400, "\(file.path) has \(file.lines.count) lines; 400 is the most")
         // swift-format does not count a comma at the end.
         for (number, line) in file.lines.enumerated()
         where line.count > (line.hasSuffix(",") ? 121 : 120) && !line.holdsLongText {
@@ -123,6 +123,6 @@ struct ArchitectureTests {
     {
         let claim = try require(SourceFile.text(at: page).firstMatch(of: /more than ([\d,]+) recorded answers/))
         let claimed = try require(Int(claim.1.filter { $0 != "," }))
-        expect(ContractCase.answerCount() > claimed)
+        expectGreaterThan(ContractCase.answerCount(), claimed)
     }
 }

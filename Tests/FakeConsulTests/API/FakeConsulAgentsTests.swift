@@ -9,12 +9,18 @@ import Testing
     @Test func loneAgent_isCalledAsItsNode() async throws {
         let consul = try await FakeConsul.start()
         let agent = try require(consul.agents.first)
-        expect(consul.agents.count == 1 && agent.name == "node1" && agent.isServer && agent.datacenter == "dc1")
-        expect(agent.url == consul.url && agent.address == consul.address && agent.clusterAddress == "127.0.0.1")
+        expectEqual(consul.agents.count, 1)
+        expectEqual(agent.name, "node1")
+        expect(agent.isServer)
+        expectEqual(agent.datacenter, "dc1")
+        expectEqual(agent.url, consul.url)
+        expectEqual(agent.address, consul.address)
+        expectEqual(agent.clusterAddress, "127.0.0.1")
         await expectEqual(consul.leader, "node1")
-        expect(consul.first.name == "node1" && consul.agent("node1").url == consul.url)
+        expectEqual(consul.first.name, "node1")
+        expectEqual(consul.agent("node1").url, consul.url)
         await consul.stop()
-        await expect(consul.leader == nil)
+        await expectNil(consul.leader)
     }
 
     @Test func everyAgent_hasANameAndAnAddress() async throws {
@@ -25,19 +31,22 @@ import Testing
         expectEqual(consul.agents.map(\.datacenter), ["west", "west", "west", "east"])
         expectEqual(consul.agents.map(\.isServer), [true, false, false, true])
         expectEqual(Set(consul.agents.map(\.address)).count, 4)
-        expect(consul.url(of: "c1") == consul.agents[1].url && consul.url(of: "s9") == nil)
+        expectEqual(consul.url(of: "c1"), consul.agents[1].url)
+        expectNil(consul.url(of: "s9"))
         await expectEqual(consul.leader, "s1")
         await expectEqual(consul.leader(of: "east"), "s1.east")
-        await expect(consul.leader(of: "north") == nil)
+        await expectNil(consul.leader(of: "north"))
         await consul.stop()
     }
 
     @Test func agentWithoutAPort_answersInSwift_andGetsOneWhenAsked() async throws {
         let consul = try await FakeConsul.start(clients: 60)
-        expect(consul.agent("c50").address != "" && consul.agent("c51").address.isEmpty)
+        expectNotEqual(consul.agent("c50").address, "")
+        expect(consul.agent("c51").address.isEmpty)
         await expect(consul.agent("c51").kv.put("k", "v"))
         let agent = try await consul.listen(at: "c51")
-        expect(consul.url(of: "c51") == agent.url && agent.dnsAddress != nil)
+        expectEqual(consul.url(of: "c51"), agent.url)
+        expect(agent.dnsAddress != nil)
         try await expectEqual(consul.listen(at: "c51").url, agent.url)
         await consul.stop()
     }
@@ -68,13 +77,13 @@ import Testing
         await expectEqual(consul.send("GET", "/v1/kv/k?raw", to: "s1.dc2").text, "two")
         try await other.register(.init("web"))
         try await other.setCheck("service:web", .critical, output: "down")
-        await expect(other.send("GET", "/v1/health/service/web").text.contains("down"))
+        await expect(other.send("GET", "/v1/health/service/web").text, contains: "down")
         await expectEqual(consul.send("GET", "/v1/agent/services").text, "{}")
         try await other.deregister(service: "web")
         await expectEqual(other.send("GET", "/v1/agent/services").text, "{}")
         await #expect(throws: FakeConsul.Refusal.self) { try await other.deregister(service: "web") }
         await consul.reset()
-        await expect(other.kv.get("k") == nil)
+        await expectNil(other.kv.get("k"))
         await consul.stop()
     }
 
@@ -88,7 +97,7 @@ import Testing
             for name in ["s1", "s2", "s3", "c1", "c2"] {
                 await expectEqual(consul.agent(name).kv.get("k")?.text, "v")
                 let nodes = await consul.send("GET", "/v1/catalog/nodes", to: name).text
-                for node in ["s1", "s2", "s3", "c1", "c2"] { expect(nodes.contains("\"Node\": \"\(node)\"")) }
+                for node in ["s1", "s2", "s3", "c1", "c2"] { expect(nodes, contains: "\"Node\": \"\(node)\"") }
             }
             let stale = await consul.send("GET", "/v1/kv/k?stale&raw", to: "s2")
             expectEqual(stale.text, "v")
@@ -125,7 +134,7 @@ import Testing
     @Test func startedCold_itHasNoLeaderYet_andPaused_itsClockStands() async throws {
         let consul = try await FakeConsul.start(
             clients: 1, configuration: "simulation { paused = true }", seed: 1, startsCold: true)
-        await expect(consul.leader == nil)
+        await expectNil(consul.leader)
         let before = await consul.now
         await expectEqual(consul.now, before)
         await consul.advance(by: .seconds(30))
@@ -140,10 +149,10 @@ import Testing
                 let agent = consul.agent(info.name)
                 try await agent.register(.init("web"))
                 try await agent.setCheck("service:web", .critical)
-                await expect(agent.send("GET", "/v1/agent/services").text.contains("web"))
+                await expect(agent.send("GET", "/v1/agent/services").text, contains: "web")
                 try await agent.deregister(service: "web")
             }
-            expect(consul.clock.now < before + .seconds(1))
+            expectLessThan(consul.clock.now, before + .seconds(1))
         }
     }
 

@@ -54,7 +54,7 @@ import Testing
     @Test func lockOfAClientThatSleepsInVirtualTime_outlivesAJump() async throws {
         try await withFakeConsul(servers: 3, seed: 1, paused: true) { consul in
             let session = try await session(in: consul)
-            await expect(consul.send("PUT", "/v1/kv/lock?acquire=" + session).text.hasPrefix("true"))
+            await expect(consul.send("PUT", "/v1/kv/lock?acquire=" + session).text, hasPrefix: "true")
             let client = Task {
                 while true {
                     try await consul.clock.sleep(for: .seconds(5))
@@ -64,12 +64,12 @@ import Testing
             try await consul.wait(for: .sleepers(1), within: .seconds(60))
             let before = consul.clock.now
             await consul.advance(by: .seconds(300))
-            expect(consul.clock.now >= before + .seconds(300))
+            expectAtLeast(consul.clock.now, before + .seconds(300))
             await expectEqual(consul.kv.get("lock")?.session, session)
             client.cancel()
             await #expect(throws: CancellationError.self) { try await client.value }
             await consul.advance(by: .seconds(30))
-            await expect(consul.kv.get("lock")?.session == nil)
+            await expectNil(consul.kv.get("lock")?.session)
         }
     }
 
@@ -114,7 +114,8 @@ import Testing
             let before = consul.clock.now
             await consul.advance(by: .seconds(3600))
             let passed = before.duration(to: consul.clock.now)
-            expect(passed >= .seconds(3600) && passed < .seconds(3700))
+            expectAtLeast(passed, .seconds(3600))
+            expectLessThan(passed, .seconds(3700))
         }
     }
 

@@ -14,7 +14,8 @@ import Testing
         await consul.pause()
         let crash = try await consul.inject(.crash(.leader), for: .seconds(30))
         await expectEqual(consul.cluster.agents.map(\.process), [.dead])
-        await expect(consul.faults.map(\.id) == [crash.id] && crash.state.agents.count == 1)
+        await expectEqual(consul.faults.map(\.id), [crash.id])
+        await expectEqual(crash.state.agents.count, 1)
         await crash.undo()
         await expectEqual(consul.cluster.agents.map(\.process), [.running])
         await expectEqual(consul.undo(crash.id), false)
@@ -54,10 +55,11 @@ import Testing
         let before = await consul.now
         let after = try await consul.advanceToNextEvent()
         let now = await consul.now
-        expect(after > before && now == after)
+        expectGreaterThan(after, before)
+        expectEqual(now, after)
         await expectEqual(consul.trace.hash.count, 16)
         await consul.resume()
-        try await expect(consul.advanceToNextEvent() > after)
+        try await expectGreaterThan(consul.advanceToNextEvent(), after)
         await consul.stop()
     }
 
@@ -82,7 +84,7 @@ import Testing
         try await consul.inject(.fillDisk(.leader))
         let client = try AgentClient(address: consul.simAddress)
         try expectEqual(client.send("POST", "/sim/v1/reset").status, 200)
-        await expect(consul.kv.get("a") == nil)
+        await expectNil(consul.kv.get("a"))
         await expect(consul.faults.isEmpty)
         await expectEqual(consul.send("POST", "/sim/v1/reset").status, 404)
         await consul.stop()
@@ -93,7 +95,8 @@ import Testing
         let client = try AgentClient(address: consul.simAddress)
         let body = Array(#"{"kind":"crash","selector":"all"}"#.utf8)
         let answer = try client.send("POST", "/sim/v1/faults", body)
-        expect(answer.status == 200 && answer.text.contains(#""id": "f1""#))
+        expectEqual(answer.status, 200)
+        expect(answer.text, contains: #""id": "f1""#)
         let agent = try AgentClient(address: consul.address)
         #expect(throws: IOError.self) { try agent.send("GET", "/v1/status/leader") }
         try expectEqual(client.send("DELETE", "/sim/v1/faults").status, 200)

@@ -17,7 +17,7 @@ import FoundationNetworking
         let body = Array(#"{"Name": "\#(name)", "TTL": "10s", "LockDelay": "0s"}"#.utf8)
         let answer = await agent.send("PUT", "/v1/session/create", body: body)
         let session = try require(JSONValue.reading(answer.body)?["ID"]?.text)
-        await expect(agent.send("PUT", "/v1/kv/\(key)?acquire=\(session)").text.hasPrefix("true"))
+        await expect(agent.send("PUT", "/v1/kv/\(key)?acquire=\(session)").text, hasPrefix: "true")
         return session
     }
 
@@ -35,12 +35,12 @@ import FoundationNetworking
             ) { try await consul.advance(by: .seconds(60), heartbeats: .keep(except: ["worker2"])) }
             try await consul.advance(by: .seconds(60), heartbeats: .keep(except: ["worker-2"]))
             await expectEqual(consul.kv.get("healthy")?.session, healthy)
-            await expect(consul.kv.get("dead")?.session == nil)
+            await expectNil(consul.kv.get("dead")?.session)
             // The healthy client has its whole TTL left, and loses the lock without further heartbeats.
             await consul.advance(by: .seconds(15))
             await expectEqual(consul.kv.get("healthy")?.session, healthy)
             await consul.advance(by: .seconds(30))
-            await expect(consul.kv.get("healthy")?.session == nil)
+            await expectNil(consul.kv.get("healthy")?.session)
         }
     }
 
@@ -81,7 +81,7 @@ import FoundationNetworking
             // The servers need longer than the TTL to notice that an agent is gone, so only the heartbeats count.
             try await consul.inject(.pause("c1"))
             try await consul.advance(by: .seconds(25), heartbeats: .keep)
-            await expect(consul.kv.get("lock")?.session == nil)
+            await expectNil(consul.kv.get("lock")?.session)
             await expectEqual(consul.kv.get("other")?.session, other)
         }
     }
@@ -139,11 +139,11 @@ import FoundationNetworking
             let before = consul.clock.now
             let body = Heartbeats.keep.json(advancingBy: .seconds(60))
             try expectEqual(client.send("POST", "/sim/v1/clock/advance", body).status, 200)
-            expect(consul.clock.now >= before + .seconds(60))
+            expectAtLeast(consul.clock.now, before + .seconds(60))
             await expectEqual(consul.kv.get("lock")?.session, session)
             let dead = try Heartbeats("keep", dead: ["worker"]).json(advancingBy: .seconds(60))
             try expectEqual(client.send("POST", "/sim/v1/clock/advance", dead).status, 200)
-            await expect(consul.kv.get("lock")?.session == nil)
+            await expectNil(consul.kv.get("lock")?.session)
         }
     }
 }

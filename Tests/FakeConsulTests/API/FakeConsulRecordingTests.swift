@@ -36,12 +36,15 @@ import Testing
 
         let replay = try Replay(Recording(path: file))
         while try replay.step() {}
-        expect(replay.difference == nil && replay.traceHash == hash)
+        expectNil(replay.difference)
+        expectEqual(replay.traceHash, hash)
         let world = replay.world
-        expect(world.cluster.faults.active.count == 1 && world.failures.count == 1)
+        expectEqual(world.cluster.faults.active.count, 1)
+        expectEqual(world.failures.count, 1)
         expectEqual(world.journalReader.entries(.all).count, seen)
         let rules = world.wire.desk.entries.map(\.rule.id)
-        expect(rules.contains("cut") && !rules.contains("gone"))
+        expect(rules, contains: "cut")
+        expect(!rules.contains("gone"))
     }
 
     @Test func fileThatCannotBeWritten_isRefusedAtTheStart() async throws {

@@ -21,7 +21,9 @@ import FoundationNetworking
             await consul.kv.put("k", "v")
             return (consul, await consul.kv.get("k")?.text)
         }
-        expect(value == "v" && consul.seed == 7 && consul.agents.count == 3)
+        expectEqual(value, "v")
+        expectEqual(consul.seed, 7)
+        expectEqual(consul.agents.count, 3)
         await expectEqual(consul.send("GET", "/v1/kv/k").status, 0)
     }
 
@@ -53,11 +55,11 @@ import FoundationNetworking
 
     @Test func bodies_needNoTypeAnnotation() async throws {
         try await withFakeConsul { consul in
-            try await consul.withFault(.crash(.leader)) { await expect(consul.leader == nil) }
-            try await consul.withFault(.crash(.leader)) { try await expect(leader(of: consul) == nil) }
+            try await consul.withFault(.crash(.leader)) { await expectNil(consul.leader) }
+            try await consul.withFault(.crash(.leader)) { try await expectNil(leader(of: consul)) }
             try await consul.withFault(.crash(.leader)) {
                 let leader = try await leader(of: consul)
-                expect(leader == nil)
+                expectNil(leader)
             }
             try await consul.wire.during(WireRule("", .all, .reset())) { try await expect(leader(of: consul) != nil) }
         }

@@ -31,7 +31,7 @@ import FoundationNetworking
         expectEqual(pair.flags, 7)
         await expectEqual(consul.kv.list().map(\.key), ["a b"])
         await consul.kv.delete("a b")
-        await expect(consul.kv.get("a b") == nil)
+        await expectNil(consul.kv.get("a b"))
         await consul.stop()
     }
 
@@ -62,7 +62,7 @@ import FoundationNetworking
         let consul = try await FakeConsul.start(seed: 5)
         await consul.kv.put("k", "v")
         await consul.reset()
-        await expect(consul.kv.get("k") == nil)
+        await expectNil(consul.kv.get("k"))
         await expect(consul.kv.put("k", "w"))
         await consul.stop()
         await expectEqual(consul.send("GET", "/v1/kv/k").status, 0)

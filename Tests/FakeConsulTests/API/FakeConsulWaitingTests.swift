@@ -26,7 +26,8 @@ import Testing
             }
         }
         let duration = try await timeWithoutLeader()
-        expect(duration > .seconds(5) && duration < .seconds(20))
+        expectGreaterThan(duration, .seconds(5))
+        expectLessThan(duration, .seconds(20))
         try await expectEqual(timeWithoutLeader(), duration)
     }
 
@@ -35,10 +36,10 @@ import Testing
             for server in ["s1", "s2"] { try await consul.inject(.crash(.named(server))) }
             let before = consul.clock.now
             let message = await message { try await consul.wait(for: .leader) }
-            expect(consul.clock.now >= before + .seconds(30))
+            expectAtLeast(consul.clock.now, before + .seconds(30))
             let text = try require(message)
-            expect(text.hasPrefix("no leader within 30s: s1 dead, s2 dead, s3 "), "\(text)")
-            expect(text.contains(" in term "))
+            expect(text, hasPrefix: "no leader within 30s: s1 dead, s2 dead, s3 ", "\(text)")
+            expect(text, contains: " in term ")
             let other = await self.message { try await consul.wait(for: .leader(of: "dc9"), within: .seconds(1)) }
             expectEqual(other, "no leader within 1s: no datacenter dc9")
         }
@@ -80,11 +81,11 @@ import Testing
             try await consul.wait(until: "a minute is over", within: .seconds(90)) {
                 consul.clock.now >= before + .seconds(60)
             }
-            expect(consul.clock.now < before + .seconds(90))
+            expectLessThan(consul.clock.now, before + .seconds(90))
             try await consul.wait { true }
             let never = { try await consul.wait(until: "pigs fly", within: .milliseconds(20)) { false } }
             let message = try require(await message(never))
-            expect(message.hasPrefix(#""pigs fly" was still false after 20ms: node1 leader in term "#), "\(message)")
+            expect(message, hasPrefix: #""pigs fly" was still false after 20ms: node1 leader in term "#, "\(message)")
             let failing = { try await consul.wait(within: .milliseconds(20)) { throw FaultRefusal("no") } }
             let start = "the condition was still false after 20ms: it threw no; node1 leader"
             await expectEqual(self.message(failing)?.hasPrefix(start), true)
@@ -99,7 +100,7 @@ import Testing
             let survivor = consul.agent("s3")
             let before = consul.clock.now
             await expectEqual(survivor.kv.put("k", "v"), false)
-            expect(consul.clock.now >= before + .seconds(5))
+            expectAtLeast(consul.clock.now, before + .seconds(5))
             try await consul.wait(until: "the write succeeds", within: .seconds(60)) {
                 if consul.clock.now > before + .seconds(20) { await consul.healAll() }
                 return await survivor.send("PUT", "/v1/kv/k").status == 200

@@ -31,7 +31,7 @@ struct UnrecordedChangesTests {
         let names = ["HTTPReadTimeout", "HTTPReadHeaderTimeout", "HTTPIdleTimeout", "ConnectVirtualIPCIDRv4"]
         expectEqual(names.map(shown.text), ["15m0s", "10s", "1m0s", "240.0.0.0/4"])
         expectEqual(shown["Telemetry"]?["CertificateEnabled"], .bool(false))
-        expect(try world("1.22").json("/v1/agent/self")["DebugConfig"]?["HTTPIdleTimeout"] == nil)
+        try expectNil(world("1.22").json("/v1/agent/self")["DebugConfig"]?["HTTPIdleTimeout"])
     }
 
     @Test(arguments: [("1.22", false), ("2.0", true)]) func certificates_haveMetrics(release: String, hasThem: Bool)

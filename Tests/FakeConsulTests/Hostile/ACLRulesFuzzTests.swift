@@ -39,7 +39,8 @@ struct ACLRulesFuzzTests {
                 refused += 1
             }
         }
-        expect(read > Self.rounds / 100 && refused > Self.rounds / 4, "\(read) were read, \(refused) refused")
+        expectGreaterThan(read, Self.rounds / 100, "\(read) were read, \(refused) refused")
+        expectGreaterThan(refused, Self.rounds / 4, "\(read) were read, \(refused) refused")
     }
 
     @Test func deepRules_areRefused() {

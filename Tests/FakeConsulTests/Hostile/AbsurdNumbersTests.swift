@@ -76,14 +76,14 @@ struct AbsurdNumbersTests {
     ]) func longestLockDelay_isAMinute(_ delay: String) throws {
         let world = try TestWorld()
         let session = world.session("{\"LockDelay\":\(delay)}")
-        expect(world.text("PUT", "/v1/kv/lock?acquire=\(session)", "x").text.hasPrefix("true"))
+        expect(world.text("PUT", "/v1/kv/lock?acquire=\(session)", "x").text, hasPrefix: "true")
         world.write("/v1/session/destroy/\(session)")
         let isHeld = delay == "\"2562047h47m16.854775807s\"" || delay == "9000000000000000000"
         let next = world.session()
         world.advance(by: .seconds(55))
-        expect(world.text("PUT", "/v1/kv/lock?acquire=\(next)", "x").text.hasPrefix(isHeld ? "false" : "true"))
+        expect(world.text("PUT", "/v1/kv/lock?acquire=\(next)", "x").text, hasPrefix: isHeld ? "false" : "true")
         world.advance(by: .seconds(10))
-        expect(world.text("PUT", "/v1/kv/lock?acquire=\(next)", "x").text.hasPrefix("true"))
+        expect(world.text("PUT", "/v1/kv/lock?acquire=\(next)", "x").text, hasPrefix: "true")
     }
 
     /// Targets of a megabyte do not stay in the agent's cache.
@@ -91,7 +91,7 @@ struct AbsurdNumbersTests {
         let world = try TestWorld()
         let long = String(repeating: "x", count: 500_000)
         for number in 0..<18 { _ = world.send("GET", "/v1/catalog/services?cached&\(number)=\(long)") }
-        expect(world.world.cluster.agents[0].cache.size <= AgentCache.maximumSize)
-        expect((1...17).contains(world.world.cluster.agents[0].cache.count))
+        expectAtMost(world.world.cluster.agents[0].cache.size, AgentCache.maximumSize)
+        expect(world.world.cluster.agents[0].cache.count, isIn: 1...17)
     }
 }

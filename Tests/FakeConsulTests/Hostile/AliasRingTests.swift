@@ -24,7 +24,7 @@ struct AliasRingTests {
             """
         world.write("/v1/agent/service/register?replace-existing-checks", ring)
         world.advance(by: .seconds(300))
-        expect(world.text("PUT", "/v1/kv/after", "x").text.hasPrefix("true"))
+        expect(world.text("PUT", "/v1/kv/after", "x").text, hasPrefix: "true")
     }
 
     @Test func chain_isFollowedAtOnce() throws {

@@ -34,7 +34,7 @@ struct FormatFuzzTests {
             if !format.reads(mutator.mutate(document)) { refused += 1 }
         }
         // The mutations must do something, and not everything.
-        expect(refused > Self.count / 20)
+        expectGreaterThan(refused, Self.count / 20)
     }
 
     // MARK: The formats

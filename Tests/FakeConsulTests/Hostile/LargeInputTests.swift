@@ -112,9 +112,9 @@ struct LargeInputTests {
         let response = world.send(input.method, input.target, body: Array(input.body.utf8))
         let seconds = threadSeconds() - start
 
-        expect(seconds < 20, "\(seconds) s")
+        expectLessThan(seconds, 20, "\(seconds) s")
         expectEqual(response.status.code, input.status, "\(String(decoding: response.body.prefix(300), as: UTF8.self))")
-        expect(world.text("PUT", "/v1/kv/after", "x").text.hasPrefix("true"))
+        expect(world.text("PUT", "/v1/kv/after", "x").text, hasPrefix: "true")
     }
 
     /// What the parser holds of a hundred megabytes is its limit at most.
@@ -130,9 +130,10 @@ struct LargeInputTests {
         for _ in 0..<1600 {
             if case .request(let request, let framing) = parser.next(bodyLimit: { _ in limit }) {
                 faults.append(request.bodyFault)
-                expect(framing.mustClose && request.body.count <= limit + piece.count)
+                expect(framing.mustClose)
+                expectAtMost(request.body.count, limit + piece.count)
             }
-            expect(parser.bufferedCount <= piece.count)
+            expectAtMost(parser.bufferedCount, piece.count)
             piece.withUnsafeBytes { parser.feed($0) }
         }
         expectEqual(faults, [declared ? .declaredTooLong : .tooLong])

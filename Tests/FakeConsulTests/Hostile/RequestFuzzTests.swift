@@ -43,9 +43,9 @@ struct RequestFuzzTests {
         finish(world, "seed \(seed) at the end")
         diary.remove()
         // Else it is the parser alone, or the refusals, that have been tried.
-        expect(requests > Self.rounds * 3 / 4, "only \(requests) requests came through the parser")
+        expectGreaterThan(requests, Self.rounds * 3 / 4, "only \(requests) requests came through the parser")
         for status in [200, 400, 404, 405, 500] {
-            expect(statuses[status, default: 0] > Self.rounds / 200, "\(statuses) has hardly any \(status)")
+            expectGreaterThan(statuses[status, default: 0], Self.rounds / 200, "\(statuses) has hardly any \(status)")
         }
     }
 

@@ -67,10 +67,11 @@ struct SnapshotFuzzTests {
                 taken += 1
             } else {
                 refused += 1
-                expect(every.store.appliedIndex == before.index && changes(since: before.tables) == [])
+                expectEqual(every.store.appliedIndex, before.index)
+                expectEqual(changes(since: before.tables), [])
             }
         }
-        expect(refused > taken)
+        expectGreaterThan(refused, taken)
     }
 
     @Test func brokenRecords_areRefusedOrTaken() throws {
@@ -99,7 +100,8 @@ struct SnapshotFuzzTests {
                 try StateSnapshot(records: state.records, index: 9, at: Instant(nanoseconds: 0))
             }
         }
-        expect(refused > Self.count / 5 && taken > Self.count / 20)
+        expectGreaterThan(refused, Self.count / 5)
+        expectGreaterThan(taken, Self.count / 20)
     }
 
     private func records() throws -> [StateRecord] {

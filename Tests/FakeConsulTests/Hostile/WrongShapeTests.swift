@@ -101,7 +101,8 @@ struct WrongShapeTests {
                 json.write(to: &body, replacing: &left, by: Array(text.utf8))
                 let id = world.submit("PUT", document.target, body: body)
                 guard let (response, _) = world.answer(to: id, within: .zero) else {
-                    expect(kind == "null" && world.hangUps[id] != nil, "\(place) as \(kind) is not answered")
+                    expectEqual(kind, "null", "\(place) as \(kind) is not answered")
+                    expect(world.hangUps[id] != nil, "\(place) as \(kind) is not answered")
                     continue
                 }
                 let answer = (status: response.status.code, text: response.text)
@@ -111,7 +112,8 @@ struct WrongShapeTests {
                 expect(!answer.text.contains("Optional("), "\(place) \(kind): \(answer)")
                 guard !takes else { continue }
                 let isInWords = Self.words.contains { answer.text.hasPrefix(document.refusal + $0) }
-                expect(answer.status == 400 && isInWords, "\(place) as \(kind): \(answer)")
+                expectEqual(answer.status, 400, "\(place) as \(kind): \(answer)")
+                expect(isInWords, "\(place) as \(kind): \(answer)")
             }
         }
     }
@@ -123,9 +125,8 @@ struct WrongShapeTests {
             for end in stride(from: 1, to: bytes.count - 1, by: 7) {
                 let answer = world.send("PUT", document.target, body: Array(bytes[..<end]))
                 let text = answer.text
-                expect(
-                    answer.status == .badRequest && text == document.refusal + "unexpected EOF",
-                    "\(document.target) \(end): \(text)")
+                expectEqual(answer.status, .badRequest, "\(document.target) \(end): \(text)")
+                expectEqual(text, document.refusal + "unexpected EOF", "\(document.target) \(end): \(text)")
             }
         }
     }

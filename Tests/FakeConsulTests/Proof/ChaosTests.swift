@@ -11,6 +11,6 @@ struct ChaosTests {
     @Test(arguments: Effort.seeds(12)) func randomFaults_breakNoLaw(seed: UInt64) {
         var run = ChaosRun(servers: seed % 3 == 2 ? 5 : 3, seed: seed)
         if let report = run.run() { Issue.record("\(report)") }
-        expect(run.clients.answers > 10, "the clients did little: \(run.clients.answers)")
+        expectGreaterThan(run.clients.answers, 10, "the clients did little: \(run.clients.answers)")
     }
 }

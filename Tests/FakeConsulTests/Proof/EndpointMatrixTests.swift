@@ -24,7 +24,7 @@ struct EndpointMatrixTests {
         let matrix = EndpointMatrix.recorded
         let scene = MatrixScene(place, in: matrix, withACLs: withACLs)
         let rows = matrix.rows.filter { $0.needsACLs == withACLs && $0.cells[place] != nil }
-        expect(rows.count > count)
+        expectGreaterThan(rows.count, count)
         // All at once, as they were asked when this was recorded; what changes an agent's own state comes last, as it
         // makes all that comes after it wait.
         var answers: [Int: Answer] = [:]

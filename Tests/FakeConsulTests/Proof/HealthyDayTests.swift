@@ -19,12 +19,14 @@ struct HealthyDayTests {
         let begin = threadSeconds()
         lab.run(for: .seconds(3_600))
         let seconds = threadSeconds() - begin
-        expect(lab.leader == leader && lab.allSeeAllAlive && lab.hasConverged)
+        expectEqual(lab.leader, leader)
+        expect(lab.allSeeAllAlive)
+        expect(lab.hasConverged)
         expectEqual(lab.applied(leader), applied, "nothing was to be written")
         if Effort.isHigh {
             print("an hour: \(seconds) s of processor time, \(lab.cluster.trace.recorded - lines) lines of trace")
         }
         // In debug, on any machine; in release it is a twentieth of that.
-        expect(seconds < 10, "\(seconds) s")
+        expectLessThan(seconds, 10, "\(seconds) s")
     }
 }

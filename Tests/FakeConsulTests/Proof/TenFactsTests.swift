@@ -38,19 +38,21 @@ struct TenFactsTests {
             refused.text,
             "rpc error getting client: failed to get conn: dial tcp \(own):0->\(address): "
                 + "connect: connection refused")
-        expect(refused.status == 500 && refused.seconds < 0.05)
+        expectEqual(refused.status, 500)
+        expectLessThan(refused.seconds, 0.05)
         // B: gossip has removed the server; 1.16.4 does not try that again.
         lab.wait(.seconds(12)) { lab.isLost(leader, for: follower) }
         expectEqual(lab.ask("GET", "/v1/status/leader", at: follower).text, "\"\(address)\"")
         let untracked = lab.ask("GET", "/v1/kv/x", at: follower)
         expectEqual(untracked.text, Self.notTracked)
-        expect(untracked.status == 500 && untracked.seconds < 0.05, "\(untracked.text)")
+        expectEqual(untracked.status, 500, "\(untracked.text)")
+        expectLessThan(untracked.seconds, 0.05, "\(untracked.text)")
         // C: Raft knows that there is none. Alone, the follower cannot elect one.
         for server in lab.servers where server != leader && server != follower { lab.crash(server) }
         lab.wait(.seconds(60)) { lab.leader(seenBy: follower) == nil }
         expectEqual(lab.ask("GET", "/v1/status/leader", at: follower).text, "\"\"")
         let held = lab.ask("GET", "/v1/kv/x", at: follower)
-        expect(held.seconds > 5)
+        expectGreaterThan(held.seconds, 5)
         expectEqual(held.text, Self.noLeader)
     }
 
@@ -61,16 +63,21 @@ struct TenFactsTests {
         crashAll(but: leader, in: lab)
         lab.run(for: .seconds(3))
         let early = lab.ask("GET", "/v1/kv/x?stale", at: leader)
-        expect(early.status == 200 && early.header("X-Consul-Knownleader") == "false" && early.seconds < 0.05)
+        expectEqual(early.status, 200)
+        expectEqual(early.header("X-Consul-Knownleader"), "false")
+        expectLessThan(early.seconds, 0.05)
         lab.run(for: .seconds(5))
         let late = lab.ask("GET", "/v1/kv/x?stale", at: leader)
         let contacts = [early, late].map { $0.header("X-Consul-Lastcontact").flatMap { Int($0) } ?? 0 }
-        expect((2_000...3_000).contains(contacts[0]) && contacts[1] > contacts[0] + 4_500, "\(contacts)")
+        expect(contacts[0], isIn: 2_000...3_000, "\(contacts)")
+        expectGreaterThan(contacts[1], contacts[0] + 4_500, "\(contacts)")
         // Alone after a restart: it has heard of no leader since its start.
         lab.crash(leader)
         lab.restart(leader)
         let restarted = lab.ask("GET", "/v1/kv/x?stale", at: leader)
-        expect(restarted.status == 500 && restarted.text == Self.noLeader && restarted.seconds > 7, "\(restarted)")
+        expectEqual(restarted.status, 500, "\(restarted)")
+        expectEqual(restarted.text, Self.noLeader, "\(restarted)")
+        expectGreaterThan(restarted.seconds, 7, "\(restarted)")
         expectEqual(lab.ask("GET", "/v1/status/leader", at: leader).text, "\"\"")
         expectEqual(lab.ask("GET", "/v1/status/peers", at: leader).text.split(separator: ",").count, 3)
     }
@@ -85,7 +92,8 @@ struct TenFactsTests {
             expectEqual(lab.serfHealth(of: server, at: survivor), .passing)
         }
         let checks = lab.ask("GET", "/v1/health/state/critical?stale", at: survivor)
-        expect(checks.status == 200 && checks.text == "[]", "\(checks.text)")
+        expectEqual(checks.status, 200, "\(checks.text)")
+        expectEqual(checks.text, "[]", "\(checks.text)")
     }
 
     @Test func fact4_callsToAFrozenLeader_hangUntilTheConnectionDies_orTheLeaderGoesOn() throws {
@@ -95,8 +103,9 @@ struct TenFactsTests {
         _ = lab.ask("GET", "/v1/kv/x", at: follower)
         lab.freeze(leader)
         let hung = lab.ask("PUT", "/v1/kv/x", "1", at: follower, within: .seconds(70))
-        expect(hung.status == 500 && hung.text == "rpc error making call: EOF", "\(hung.text)")
-        expect((8...60).contains(hung.seconds), "\(hung.seconds)")
+        expectEqual(hung.status, 500, "\(hung.text)")
+        expectEqual(hung.text, "rpc error making call: EOF", "\(hung.text)")
+        expect(hung.seconds, isIn: 8...60, "\(hung.seconds)")
 
         let other = settled(seed: 4)
         let frozen = try require(other.leader)
@@ -107,7 +116,7 @@ struct TenFactsTests {
         let start = other.now
         other.world.send("GET", "/v1/kv/x", at: asked) { answer = Answer($0, after: other.now - start) }
         other.run(for: .seconds(3))
-        expect(answer == nil)
+        expectNil(answer)
         other.thaw(frozen)
         other.run(for: .seconds(8))
         expect(answer?.response != nil)
@@ -125,11 +134,11 @@ struct TenFactsTests {
         expectEqual(lab.cluster.agents[leader].server?.raft.membership.latest.servers.count, 2)
         lab.crash(second)
         lab.run(for: .seconds(5))
-        expect(lab.leader(seenBy: leader) == nil)
+        expectNil(lab.leader(seenBy: leader))
         // The one that was removed is no voter any more: its return does not help.
         lab.restart(first)
         lab.run(for: .seconds(30))
-        expect(lab.leader(seenBy: leader) == nil)
+        expectNil(lab.leader(seenBy: leader))
         lab.restart(second)
         expect(lab.wait(.seconds(30)) { lab.leader(seenBy: leader) != nil } != nil)
     }
@@ -191,7 +200,8 @@ struct TenFactsTests {
         }
         lab.run(for: .seconds(1))
         let services = lab.ask("GET", "/v1/agent/services", at: agent)
-        expect(services.status == 200 && services.seconds > 1, "\(services.seconds)")
+        expectEqual(services.status, 200, "\(services.seconds)")
+        expectGreaterThan(services.seconds, 1, "\(services.seconds)")
         expectEqual(first.map { $0.status == 200 && (7...21).contains($0.seconds) }, true, "\(first?.seconds ?? 0)")
         let second = lab.ask("PUT", "/v1/agent/service/register", #"{"Name":"api"}"#, at: agent, within: .seconds(90))
         expectEqual(second.status, 200, "\(second.status)")
@@ -209,7 +219,8 @@ struct TenFactsTests {
         let leader = try require(lab.leader)
         let follower = follower(of: lab)
         let healthy = lab.ask("GET", "/v1/operator/autopilot/health", at: follower)
-        expect(healthy.status == 200 && healthy.text.contains("\"Healthy\":true"), "\(healthy.text)")
+        expectEqual(healthy.status, 200, "\(healthy.text)")
+        expect(healthy.text, contains: "\"Healthy\":true", "\(healthy.text)")
         lab.crash(leader)
         let survivors = lab.servers.filter { $0 != leader }
         lab.wait(.seconds(30), every: .milliseconds(1)) { lab.agreedLeader(of: survivors) != nil }
@@ -217,10 +228,11 @@ struct TenFactsTests {
         expectEqual(fresh.status, 429, "\(fresh.status)")
         // 1.10 said `"Servers":null` at first; in 1.16 autopilot of each server looks, whoever leads
         // (agent/consul/server.go).
-        expect(fresh.text.hasPrefix(#"{"Healthy":false,"FailureTolerance":0,"Servers":[{"#), "\(fresh.text)")
+        expect(fresh.text, hasPrefix: #"{"Healthy":false,"FailureTolerance":0,"Servers":[{"#, "\(fresh.text)")
         lab.run(for: .seconds(5))
         let unhealthy = lab.ask("GET", "/v1/operator/autopilot/health", at: follower)
-        expect(unhealthy.status == 429 && unhealthy.text.contains("\"Servers\":[{"), "\(unhealthy.text)")
+        expectEqual(unhealthy.status, 429, "\(unhealthy.text)")
+        expect(unhealthy.text, contains: "\"Servers\":[{", "\(unhealthy.text)")
     }
 
     /// On 1.10 followers had NaN and an ex-leader kept its 1. Autopilot of each 1.16 server looks, whoever leads, and
@@ -236,10 +248,10 @@ struct TenFactsTests {
         }
         expectEqual(gauge(leader), "1")
         expectEqual(gauge(follower(of: lab)), "1")
-        expect(gauge(lab.clients.lowerBound) == nil)
+        expectNil(gauge(lab.clients.lowerBound))
         crashAll(but: leader, in: lab)
         lab.run(for: .seconds(15))
-        expect(lab.leader(seenBy: leader) == nil)
+        expectNil(lab.leader(seenBy: leader))
         expectEqual(gauge(leader), "0")
         let plain = settled()
         let refused = plain.ask("GET", "/v1/agent/metrics?format=prometheus", at: 0)

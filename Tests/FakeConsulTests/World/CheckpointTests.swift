@@ -93,7 +93,7 @@ struct CheckpointTests {
         ask("PUT", "/v1/kv/lock", "new")
         expectEqual(world.answer(to: key, within: .seconds(1))?.response.status, .ok)
         try pass(seconds: 6)
-        expect(try require(world.answers[health]).at - begin <= .milliseconds(34_100))
+        try expectAtMost(require(world.answers[health]).at - begin, .milliseconds(34_100))
     }
 
     @Test func timers_keepTheirDeadlines() throws {
@@ -153,7 +153,7 @@ struct CheckpointTests {
     @Test func checkpoint_doesNotWait_forTheJoinOfAProcessThatHasEnded() throws {
         try start()
         world.change { $0.cluster.join(world["c2"], at: "127.0.0.99", wan: false) { _ in } }
-        expect(try world.change { try $0.takeCheckpoint() } == nil)
+        try expectNil(world.change { try $0.takeCheckpoint() })
         world.change { $0.ended("c2") }
         try checkpoint()
     }
@@ -189,7 +189,7 @@ struct CheckpointTests {
         try start()
         var saved = try checkpoint()
         saved.agents.removeLast()
-        expect((try? world.world.resume(from: saved)) == nil)
+        expectNil(try? world.world.resume(from: saved))
         expectEqual(world.cluster.agents.count, 5)
     }
 }

@@ -23,15 +23,16 @@ struct EmbeddedWorldTests {
         let start = world.now
         var times: [Duration] = []
         for seconds in [3, 1, 2] { world.after(.seconds(seconds)) { [world] in times.append(world.now - start) } }
-        expect(status("GET", "/v1/kv/a?index=9&wait=2s")() == nil)
+        expectNil(status("GET", "/v1/kv/a?index=9&wait=2s")())
         world.advance(by: .milliseconds(2_500))
-        expect(times == [.seconds(1), .seconds(2)] && world.now - start == .milliseconds(2_500))
+        expectEqual(times, [.seconds(1), .seconds(2)])
+        expectEqual(world.now - start, .milliseconds(2_500))
     }
 
     @Test func sleep_isAnswered_whenItsTimeHasPassed() {
         let slept = status("POST", "/sim/v1/clock/sleep", #"{"for":"5s"}"#, to: nil)
         world.advance(by: .seconds(4))
-        expect(slept() == nil)
+        expectNil(slept())
         world.advance(by: .seconds(1))
         expectEqual(slept(), 200)
     }
@@ -39,10 +40,11 @@ struct EmbeddedWorldTests {
     @Test func reset_isAnswered_andBreaksTheConnectionsToAgents() {
         expectEqual(status("PUT", "/v1/kv/a", "1")(), 200)
         let waiting = status("GET", "/v1/kv/absent?index=99")
-        expect(waiting() == nil)
+        expectNil(waiting())
         let now = world.now
         expectEqual(status("POST", "/sim/v1/reset", to: nil)(), 200)
-        expect(waiting() == 0 && world.now == now)
+        expectEqual(waiting(), 0)
+        expectEqual(world.now, now)
         expectEqual(status("GET", "/v1/kv/a")(), 404)
     }
 
@@ -50,9 +52,10 @@ struct EmbeddedWorldTests {
         let monitor = TestWorld.request("GET", "/v1/agent/monitor?loglevel=debug")
         var pieces = 0
         let reader = world.send(monitor, to: 0, onPiece: { _, _ in pieces += 1 }, answer: { _, _ in })
-        expect(status("GET", "/v1/agent/monitor")() == 200 && world.world.cluster.agents[0].streams.count == 1)
+        expectEqual(status("GET", "/v1/agent/monitor")(), 200)
+        expectEqual(world.world.cluster.agents[0].streams.count, 1)
         expectEqual(status("PUT", "/v1/agent/service/register", #"{"Name":"web"}"#)(), 200)
-        expect(pieces > 0)
+        expectGreaterThan(pieces, 0)
         world.hangUp(reader)
         expect(world.world.cluster.agents[0].streams.isEmpty)
     }

@@ -133,8 +133,8 @@ struct MixedReleasesTests {
         try world.json("PUT", "/v1/config", Self.defaults, at: "s1")
         world.advance(by: .seconds(1))
         let notes = try world.upgrade("all", to: .v1_16, down: .seconds(1))
-        expect(notes[0].hasPrefix("Consul 1.16.4 cannot read `raft/wal`, so s1, s2, s3 will start"), notes[0])
-        expect(notes[1].hasPrefix("Some configuration entries have fields that Consul 1.16.4 doesn't know"), notes[1])
+        expect(notes[0], hasPrefix: "Consul 1.16.4 cannot read `raft/wal`, so s1, s2, s3 will start", notes[0])
+        expect(notes[1], hasPrefix: "Some configuration entries have fields that Consul 1.16.4 doesn't know", notes[1])
         for agent in world.cluster.serverAgents { expect(agent.server?.store.kv.pairs["color"] != nil, agent.name) }
     }
 
@@ -181,7 +181,7 @@ struct MixedReleasesTests {
         expect(world.wait { world.leader != nil })
         try world.inject(.restart("all"))
         let time = try require(world.advance(upTo: .seconds(60)) { world.leader != nil })
-        expect((.seconds(5) ... .seconds(10)).contains(time), "\(time)")
+        expect(time, isIn: .seconds(5) ... .seconds(10), "\(time)")
     }
 
     @Test func leavingServer_refusesAtOnce_inItsLastSeconds() throws {
@@ -192,7 +192,7 @@ struct MixedReleasesTests {
             gap = max(gap, try require(world.send("PUT", "/v1/kv/a", "x", at: "s1")).after)
             world.advance(by: .milliseconds(200))
         }
-        expect(gap < .milliseconds(500), "\(gap)")
+        expectLessThan(gap, .milliseconds(500), "\(gap)")
         let answer = world.send("PUT", "/v1/kv/a", "x", at: "s2")
         expectEqual(answer?.text, "No cluster leader")
         expectEqual(answer?.after, .zero)
@@ -211,7 +211,7 @@ struct MixedReleasesTests {
         }
         expect(isOver)
         expectEqual(order, ["s1", "s3", "s2", "c1", "c2"])
-        expect(waits.contains("s3, which has no vote yet (`Voter` in `operator raft list-peers`)"), "\(waits)")
+        expect(waits, contains: "s3, which has no vote yet (`Voter` in `operator raft list-peers`)", "\(waits)")
         let service = try world.json("GET", "/v1/catalog/service/consul", at: "c1")
         expectEqual(service.elements.map { $0["ServiceMeta"]?.text("version") }, ["1.22.0", "1.22.0", "1.22.0"])
     }
@@ -276,7 +276,8 @@ struct MixedReleasesTests {
         let entry = #"{"Kind":"service-defaults","Name":"web","UpstreamConfig":\#(check)}"#
         expectEqual(world.send("PUT", "/v1/config", entry, at: "s1")?.text, "true")
         let found = try world.json("GET", "/v1/config/service-defaults/web", at: "s1").compact
-        expect(found.contains("MaxFailures") && !found.contains("Consecutive5xx"), found)
+        expect(found, contains: "MaxFailures", found)
+        expect(!found.contains("Consecutive5xx"), found)
         expectEqual(world.send("GET", "/v1/imported-services", at: "s1")?.status, 500)
     }
 
@@ -284,12 +285,13 @@ struct MixedReleasesTests {
         let json = #"{"raft_prevote_disabled":true,"simulation":{"consul_version":"1.22"}}"#
         let world = try TestWorld(servers: 3, json: json)
         expectEqual(world.refusal(.upgrade("s1", to: .v1_22)), "to: s1 has 1.22.0 already")
-        expect(world.refusal(.upgrade("s1", to: .v1_16))?.contains("invalid config key raft_prevote_disabled") == true)
+        expectEqual(
+            world.refusal(.upgrade("s1", to: .v1_16))?.contains("invalid config key raft_prevote_disabled"), true)
         try world.inject(.upgrade("all", to: .v2_1))
         expectEqual(
             world.refusal(.upgrade("s1", to: .v2_1)),
             "the upgrade f1 of these agents is not over: wait for it, or undo it")
-        expect((try? TestWorld(servers: 3, json: #"{"simulation":{"agent_versions":"s4=1.16"}}"#)) == nil)
+        expectNil(try? TestWorld(servers: 3, json: #"{"simulation":{"agent_versions":"s4=1.16"}}"#))
     }
 }
 

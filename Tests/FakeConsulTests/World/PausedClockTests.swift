@@ -75,8 +75,8 @@ struct PausedClockTests {
         try world.inject(.crash(.named("s2")))
         world.advance(by: .seconds(30))
         let start = world.now
-        expect(Self.send("PUT", "/v1/kv/a", "", at: world["s3"].number, in: world) == nil)
-        expect(world.now - start < .milliseconds(10))
+        expectNil(Self.send("PUT", "/v1/kv/a", "", at: world["s3"].number, in: world))
+        expectLessThan(world.now - start, .milliseconds(10))
     }
 
     @Test(arguments: ["true", "false"]) func dnsQuery_isAnswered(allowsStale: String) throws {

@@ -39,9 +39,11 @@ struct RecordedScenarioTests {
         let lines = scenario.text.split(separator: "\n").filter { $0.hasPrefix("step") }
         expectEqual(lines.count, 9, "\(scenario.text)")
         let heartbeats = scenario.steps.filter { $0.times > 1 }
-        expect(heartbeats.map(\.times) == [3, 2] && heartbeats.map(\.every) == [.seconds(4), .seconds(4)])
+        expectEqual(heartbeats.map(\.times), [3, 2])
+        expectEqual(heartbeats.map(\.every), [.seconds(4), .seconds(4)])
         expectEqual(lines[0], #"step { at = "1s"  put = "config/a color"  value = "blue" }"#)
-        expect(scenario.servers == 3 && scenario.configuration == #"{"performance":{"raft_multiplier":2}}"#)
+        expectEqual(scenario.servers, 3)
+        expectEqual(scenario.configuration, #"{"performance":{"raft_multiplier":2}}"#)
         expectEqual(scenario.steps.map(\.name), ["", "", "", "", "", "", "f1", "", ""])
         let run = try scenario.run()
         expectEqual(run.outcome, .held, "\(run)\n\(scenario.text)")
@@ -52,10 +54,12 @@ struct RecordedScenarioTests {
         let recorded = try RecordedWorld(settings, seed: 1)
         recorded.send("POST", "/sim/v1/faults", #"{"kind":"upgrade","selector":"all","to":"1.22"}"#)
         let recording = try Recording(recorded.bytes), scenario = try Scenario(recording)
-        expect(scenario.consulVersion == .v1_16 && scenario.configuration.contains("s1=1.20"), scenario.text)
+        expectEqual(scenario.consulVersion, .v1_16, scenario.text)
+        expect(scenario.configuration, contains: "s1=1.20", scenario.text)
         let run = try scenario.run()
-        expect(run.holds && run.lasted > .seconds(60), "\(run)")
-        expect((try? UpgradeReport(recording, to: .v1_22)) == nil)
+        expect(run.holds, "\(run)")
+        expectGreaterThan(run.lasted, .seconds(60), "\(run)")
+        expectNil(try? UpgradeReport(recording, to: .v1_22))
     }
 
     /// The servers of the recording have no leader for half a minute.
@@ -67,13 +71,14 @@ struct RecordedScenarioTests {
             let run = try scenario.run(seed: seed)
             expectEqual(run.outcome, .held, "\(run)\n\(scenario.text)")
         }
-        expect(scenario.text.contains("leader elected"))
+        expect(scenario.text, contains: "leader elected")
     }
 
     @Test func anyRecording_becomesAScenario_thatCanBeRead() throws {
         recorded.live(400, seed: 5)
         let scenario = try Scenario(Recording(recorded.bytes))
         let read = try Scenario(parsing: scenario.text)
-        expect(read.steps.count == scenario.steps.count && scenario.steps.count > 50)
+        expectEqual(read.steps.count, scenario.steps.count)
+        expectGreaterThan(scenario.steps.count, 50)
     }
 }

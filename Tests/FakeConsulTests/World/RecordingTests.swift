@@ -21,8 +21,10 @@ struct RecordingTests {
         recorded.world.world.recorder?.end()
         let replay = try replay(recorded.bytes)
         let cluster = recorded.world.cluster
-        expect(replay.difference == nil && replay.requestCount > 300)
-        expect(replay.traceHash == cluster.trace.hash && replay.world.cluster.now == cluster.now)
+        expectNil(replay.difference)
+        expectGreaterThan(replay.requestCount, 300)
+        expectEqual(replay.traceHash, cluster.trace.hash)
+        expectEqual(replay.world.cluster.now, cluster.now)
         expectEqual(replay.world.cluster.digests, cluster.digests)
         expectEqual(replay.world.cluster.journal.total, cluster.journal.total)
     }
@@ -33,9 +35,12 @@ struct RecordingTests {
         recorded.send("PUT", "/v1/kv/a?flags=3", "blue")
         recorded.send("POST", "/sim/v1/faults", #"{"kind":"crash","selector":"s2"}"#)
         let requests = try Recording(recorded.bytes).requests
-        expect(requests.map(\.agent) == [0, nil] && requests.map(\.method) == ["PUT", "POST"])
-        expect(requests[0].time == .seconds(5) && requests[0].target == "/v1/kv/a?flags=3")
-        expect(requests[0].body == Array("blue".utf8) && requests[1].target == "/sim/v1/faults")
+        expectEqual(requests.map(\.agent), [0, nil])
+        expectEqual(requests.map(\.method), ["PUT", "POST"])
+        expectEqual(requests[0].time, .seconds(5))
+        expectEqual(requests[0].target, "/v1/kv/a?flags=3")
+        expectEqual(requests[0].body, Array("blue".utf8))
+        expectEqual(requests[1].target, "/sim/v1/faults")
     }
 
     /// After `kill -9`, a recording has no end. It replays up to the last whole record.
@@ -49,20 +54,23 @@ struct RecordingTests {
         var lengths: Set<Int> = []
         for count in stride(from: bytes.count - 700, through: bytes.count, by: 25) {
             let replay = try replay(Array(bytes[..<count]))
-            expect(replay.difference == nil && replay.ending?.contains("killed") ?? false)
+            expectNil(replay.difference)
+            expect(replay.ending?.contains("killed") ?? false)
             lengths.insert(replay.requestCount)
         }
-        expect(lengths.count > 3 && lengths.max() == 30)
+        expectGreaterThan(lengths.count, 3)
+        expectEqual(lengths.max(), 30)
     }
 
     @Test func limit_endsTheRecording_whichSaysSo() throws {
         let recorded = try RecordedWorld("", seed: 3, limit: 1 << 20)
         let text = String(repeating: "x", count: 1 << 18)
         for number in 0..<8 { recorded.send("PUT", "/v1/kv/\(number)", text) }
-        expect(recorded.bytes.count < 3 << 19)
+        expectLessThan(recorded.bytes.count, 3 << 19)
         let replay = try replay(recorded.bytes)
         expectEqual(replay.ending, "it has reached its size limit of 1 MiB")
-        expect(replay.difference == nil && (3...5).contains(replay.requestCount))
+        expectNil(replay.difference)
+        expect(replay.requestCount, isIn: 3...5)
         let agent = recorded.world.cluster.agents[0]
         expect(agent.log.entries(from: 0).contains { $0.line.message == "The recording ends here" })
     }
@@ -73,7 +81,8 @@ struct RecordingTests {
         recorded.send("POST", "/sim/v1/reset")
         recorded.send("PUT", "/v1/kv/new", "x")
         let replay = try replay(recorded.bytes)
-        expect(replay.difference == nil && replay.requestCount == 1)
+        expectNil(replay.difference)
+        expectEqual(replay.requestCount, 1)
         expectEqual(replay.world.cluster.digests, recorded.world.cluster.digests)
     }
 
@@ -91,7 +100,9 @@ struct RecordingTests {
         expect(!String(decoding: recorded.bytes, as: UTF8.self).contains(root))
         let replay = try replay(recorded.bytes)
         let pairs = replay.world.cluster.agents[0].server?.store.kv.pairs
-        expect(replay.difference == nil && pairs?["old"] != nil && pairs?["new"] != nil)
+        expectNil(replay.difference)
+        expect(pairs?["old"] != nil)
+        expect(pairs?["new"] != nil)
     }
 
     @Test func reload_bringsTheFilesOfTheDataDirectory() throws {
@@ -103,7 +114,8 @@ struct RecordingTests {
         recorded.world.advance(by: .seconds(1))
         recorded.send("PUT", "/v1/kv/a", "x")
         let replay = try replay(recorded.bytes)
-        expect(replay.difference == nil && replay.world.cluster.digests == world.cluster.digests)
+        expectNil(replay.difference)
+        expectEqual(replay.world.cluster.digests, world.cluster.digests)
     }
 
     // MARK: Tokens
@@ -127,7 +139,7 @@ struct RecordingTests {
         for token in [root, given, "unknown-token"] { expectEqual(text.contains(token), keeps) }
         expect(text.contains(drawn))
         let replay = try replay(recorded.bytes)
-        expect(replay.difference == nil)
+        expectNil(replay.difference)
         expect((0..<3).allSatisfy { replay.world.cluster.agents[0].server?.store.kv.pairs[KVKey("\($0)")] != nil })
     }
 
@@ -137,9 +149,10 @@ struct RecordingTests {
     ]) func brokenRequestWithAToken_isRefusedInTheReplay_too(method: String, target: String, body: String) throws {
         let recorded = try RecordedWorld("", seed: 11)
         let status = try require(recorded.send(method, target, body)).status
-        expect(status.code >= 400, "\(status)")
+        expectAtLeast(status.code, 400, "\(status)")
         let replay = try replay(recorded.bytes)
-        expect(replay.difference == nil && replay.world.cluster.digests == recorded.world.cluster.digests)
+        expectNil(replay.difference)
+        expectEqual(replay.world.cluster.digests, recorded.world.cluster.digests)
     }
 
     // MARK: Damage
@@ -185,9 +198,9 @@ struct RecordingTests {
                 while steps < 3_000, try replay.step(upTo: .seconds(3600)) { steps += 1 }
             } catch {
                 refused += 1
-                expect(error.reason.hasPrefix("the recording is damaged: "))
+                expect(error.reason, hasPrefix: "the recording is damaged: ")
             }
         }
-        expect(refused > 10)
+        expectGreaterThan(refused, 10)
     }
 }

@@ -41,7 +41,7 @@ struct SharedEventTests {
             let request = TestWorld.request("PUT", "/v1/kv/a", "1")
             try world.apply(.fact(.request(request, RequestID(slot: 0, serial: serial), agent: 3)), at: time)
         }
-        expect(world.cluster.now <= time + .milliseconds(1))
+        expectAtMost(world.cluster.now, time + .milliseconds(1))
         try world.apply(.time, at: time + .milliseconds(1))
         expect(world.cluster.requests.open.isEmpty)
     }
@@ -50,7 +50,8 @@ struct SharedEventTests {
         let world = TestWorld(WorldPlan(agents: [try .development("")], seed: 1))
         let joined = SharedEvent.fact(.joined(process: hello("one"), [AgentRecord(world.cluster.agents[0])]))
         let worlds = try apply([joined, .fact(.ended(process: "one")), .time, joined, .time])
-        expect(worlds[0].cluster.agents.count == 1 && worlds[0].cluster.agents[0].incarnation > 0)
+        expectEqual(worlds[0].cluster.agents.count, 1)
+        expectGreaterThan(worlds[0].cluster.agents[0].incarnation, 0)
         expectEqual(worlds[0].cluster.trace.hash, worlds[1].cluster.trace.hash)
     }
 
@@ -113,7 +114,8 @@ struct SharedEventTests {
         try expectEqual(recording.agents().map(\.name), ["node1", "c"])
         let replay = try Replay(recording)
         while try replay.step() {}
-        expect(replay.difference == nil && replay.plan.agents.count == 2)
+        expectNil(replay.difference)
+        expectEqual(replay.plan.agents.count, 2)
         expect(replay.world.cluster.agents[0].server?.store.kv.pairs["a"] != nil)
     }
 
@@ -154,7 +156,9 @@ struct SharedEventTests {
         large.since = Instant(nanoseconds: 9)
         old.since = Instant(nanoseconds: 1)
         new.since = Instant(nanoseconds: 2)
-        expect(large.outranks(old) && !old.outranks(large))
-        expect(old.outranks(new) && !new.outranks(old))
+        expect(large.outranks(old))
+        expect(!old.outranks(large))
+        expect(old.outranks(new))
+        expect(!new.outranks(old))
     }
 }

@@ -67,7 +67,7 @@ struct SharedMembershipTests {
         network.run(for: .seconds(15))
         try expectEqual(
             members(at: 0, in: network), ["b 127.0.0.2 alive", "c1 127.0.0.2 failed", "s1 127.0.0.1 alive"])
-        expect(network.processes[0].core.contacts.count <= 3)
+        expectAtMost(network.processes[0].core.contacts.count, 3)
     }
 
     @Test func server_replacesADeadOne_atItsAddress() throws {
@@ -114,7 +114,7 @@ struct SharedMembershipTests {
         let network = try cluster(servers: 3)
         let clone = try start("s3", Self.server(of: 3), at: 9, in: network)
         network.run(for: .seconds(5))
-        try expect(members(at: 0, in: network).contains("s3 127.0.0.3 alive"))
+        try expect(members(at: 0, in: network), contains: "s3 127.0.0.3 alive")
         network.kill(2)
         network.run(for: .seconds(100))
         try expectEqual(members(at: 0, in: network).filter { $0.hasPrefix("s3") }, ["s3 127.0.0.9 alive"])

@@ -38,11 +38,11 @@ struct SharingNetworkTests {
         let network = start(seed % 2 == 0 ? "abc" : "abcde", seed: seed)
         network.schedule(.fault, after: .zero)
         network.run(for: .seconds(20))
-        expect(network.converge() < .seconds(15), "seed \(seed): \(network.summary)")
+        expectLessThan(network.converge(), .seconds(15), "seed \(seed): \(network.summary)")
         expectEqual(network.violation, nil)
         let lost = network.acknowledged.subtracting(network.processes[0].events)
         expect(lost.isEmpty, "seed \(seed): \(lost.count) of \(network.acknowledged.count) are lost: \(lost.sorted())")
-        expect(network.acknowledged.count > 100, "seed \(seed): only \(network.acknowledged.count) writes")
+        expectGreaterThan(network.acknowledged.count, 100, "seed \(seed): only \(network.acknowledged.count) writes")
     }
 
     @Test(arguments: Effort.seeds(20)) func processes_findBackTogether_afterTheLossOfMost(seed: UInt64) {
@@ -72,7 +72,7 @@ struct SharingNetworkTests {
         network.start("d", joining: 2)
         network.run(for: .milliseconds(Int64(seed % 40)))
         network.join(3, to: 1)
-        expect(network.converge() < .seconds(5), "seed \(seed): \(network.summary)")
+        expectLessThan(network.converge(), .seconds(5), "seed \(seed): \(network.summary)")
         expectEqual(network.violation, nil)
         expectEqual(Set(network.processes.map(\.core.own.since)), [network.processes[0].core.own.since])
     }
@@ -92,9 +92,10 @@ struct SharingNetworkTests {
         for second in 2..<15 {
             let known = network.acknowledged.count
             network.run(for: .seconds(1))
-            expect(network.acknowledged.count > known, "seed \(seed): nothing in second \(second): \(network.summary)")
+            expectGreaterThan(
+                network.acknowledged.count, known, "seed \(seed): nothing in second \(second): \(network.summary)")
         }
-        expect(network.converge() < .seconds(5), "seed \(seed): \(network.summary)")
+        expectLessThan(network.converge(), .seconds(5), "seed \(seed): \(network.summary)")
         expectEqual(network.violation, nil)
     }
 
@@ -175,10 +176,10 @@ struct SharingNetworkTests {
         network.run(for: .seconds(3))
         clients.isStopped = true
         _ = network.converge()
-        expect(network.loads > loads, "seed \(seed)")
+        expectGreaterThan(network.loads, loads, "seed \(seed)")
         expectEqual(Set(network.processes.map { $0.host?.world.cluster.trace.hash }).count, 1, "seed \(seed)")
         expectEqual(LinearizabilityChecker.check(clients.history), .valid, "seed \(seed)")
-        expect(network.processes[0].core.order.raft.log.firstIndex > 100, "seed \(seed)")
+        expectGreaterThan(network.processes[0].core.order.raft.log.firstIndex, 100, "seed \(seed)")
     }
 
     /// The world may be some events behind the order, and so answer for a process that has ended.
@@ -208,10 +209,10 @@ struct SharingNetworkTests {
         _ = network.converge()
         expectEqual(network.violation, nil)
         expectEqual(LinearizabilityChecker.check(clients.history), .valid, "seed \(seed)")
-        expect(clients.acknowledged > 20, "seed \(seed): \(clients.acknowledged)")
-        expect(clients.slowest.time < .seconds(5), "seed \(seed): \(clients.slowest)")
-        expect(
-            try require(clients.firstError) < (killsTwo ? .milliseconds(1_300) : .milliseconds(300)),
+        expectGreaterThan(clients.acknowledged, 20, "seed \(seed): \(clients.acknowledged)")
+        expectLessThan(clients.slowest.time, .seconds(5), "seed \(seed): \(clients.slowest)")
+        try expectLessThan(
+            require(clients.firstError), killsTwo ? .milliseconds(1_300) : .milliseconds(300),
             "seed \(seed): \(String(describing: clients.firstError))")
     }
 }

@@ -64,8 +64,9 @@ struct UpgradeReportTests {
 
     @Test(arguments: ["", "servers = 3 clients = 1"]) func ordinaryProgram_hasNothingToFear(settings: String) throws {
         let report = try report(recordOrdinaryProgram(settings))
-        expect(report.findings.isEmpty && !report.isHarmful, "\(report)")
-        expect("\(report)".hasPrefix("Consul 1.22.0 answers all 66 requests as 1.16.4 does"), "\(report)")
+        expect(report.findings.isEmpty, "\(report)")
+        expect(!report.isHarmful, "\(report)")
+        expect("\(report)", hasPrefix: "Consul 1.22.0 answers all 66 requests as 1.16.4 does", "\(report)")
     }
 
     /// It makes no difference with which release the program was recorded.
@@ -83,8 +84,9 @@ struct UpgradeReportTests {
             report.findings.map(\.request), ["PUT /v1/kv/red%20", "PUT /v1/event/fire/deploy", "PUT /v1/config"])
         expectEqual(report.findings.map(\.change), [.keyChecks, .eventLimit, .noUDP])
         expectEqual(report.findings.map(\.count), [2, 3, 1])
-        expect(report.isHarmful && report.findings.allSatisfy(\.isHarmful))
-        expect("\(report)".contains("PUT /v1/event/fire/deploy (3 times): 200, now 413: "), "\(report)")
+        expect(report.isHarmful)
+        expect(report.findings.allSatisfy(\.isHarmful))
+        expect("\(report)", contains: "PUT /v1/event/fire/deploy (3 times): 200, now 413: ", "\(report)")
     }
 
     @Test func hourWithBothReleases_hasFindingsOfItsOwn() throws {
@@ -94,9 +96,9 @@ struct UpgradeReportTests {
         recorded.send("PUT", "/v1/config", #"{"Kind":"service-defaults","Name":"dns","Protocol":"udp"}"#)
         let parts = try "\(report(recorded))".components(separatedBy: "During the upgrade, at an agent with ")
         guard parts.count == 3 else { return expect(false, "\(parts)") }
-        expect(parts[1].hasPrefix("1.22.0 while the leader has 1.16.4"), "\(parts[1])")
-        expect(parts[1].contains("web: the answer no longer has `MaxRequestHeadersKB`"), "\(parts[1])")
-        expect(parts[2].contains("PUT /v1/config: 200, now 500: invalid value for protocol: udp"), "\(parts[2])")
+        expect(parts[1], hasPrefix: "1.22.0 while the leader has 1.16.4", "\(parts[1])")
+        expect(parts[1], contains: "web: the answer no longer has `MaxRequestHeadersKB`", "\(parts[1])")
+        expect(parts[2], contains: "PUT /v1/config: 200, now 500: invalid value for protocol: udp", "\(parts[2])")
     }
 
     /// With another seed, every ID is another one.
@@ -107,6 +109,7 @@ struct UpgradeReportTests {
         let other = try Rerun(recording, as: .v1_16, following: recorded)
         expectEqual(other.answers.map { $0?.status }, recorded.answers.map { $0?.status })
         let sessions = [recorded, other].map { $0.answers[2].map { String(decoding: $0.body, as: UTF8.self) } }
-        expect(sessions[0] != nil && sessions[0] != sessions[1])
+        expect(sessions[0] != nil)
+        expectNotEqual(sessions[0], sessions[1])
     }
 }

@@ -53,7 +53,9 @@ struct AlertTestTests {
         expect(!flat.isCut)
         let long = history((0..<5_000).map { Double($0) })
         let points = try require(long.curves.first).points
-        expect(long.isCut && points.count <= 1_201 && points.last?.value == 4_999)
+        expect(long.isCut)
+        expectAtMost(points.count, 1_201)
+        expectEqual(points.last?.value, 4_999)
     }
 
     @Test func series_end_whenTheAgentIsDown() throws {
@@ -135,10 +137,10 @@ struct AlertTestTests {
         let report = try Self.play(file, in: "leader-loss", seeds: 1)
         let (down, missing) = (report.alerts[0], report.alerts[3])
         let after = try require(down.scenarios[0].firesAfter)
-        expect((Duration.seconds(60)...Duration.seconds(90)).contains(after.lowerBound))
+        expect(after.lowerBound, isIn: Duration.seconds(60)...Duration.seconds(90))
         // The fault lasts five minutes longer than the longest alert waits.
         let clears = try require(down.scenarios[0].clearsAfter)
-        expect((Duration.seconds(900)...Duration.seconds(930)).contains(clears.lowerBound))
+        expect(clears.lowerBound, isIn: Duration.seconds(900)...Duration.seconds(930))
         expectEqual(missing.scenarios[0].fired, 1)
         let problems = report.alerts.map { $0.problem ?? "" }
         expectEqual(
@@ -148,17 +150,17 @@ struct AlertTestTests {
                 "never fires", "never fires", "never fires", "never fires",
             ])
         let closest = report.alerts.map { $0.closest ?? "" }
-        expect(closest[1].hasPrefix("closest in leader-loss, where"), closest[1])
-        expect(closest[4].hasPrefix("closest in leader-loss, where sum(increase("), closest[4])
-        expect(closest[4].hasSuffix("never > 4"), closest[4])
+        expect(closest[1], hasPrefix: "closest in leader-loss, where", closest[1])
+        expect(closest[4], hasPrefix: "closest in leader-loss, where sum(increase(", closest[4])
+        expect(closest[4], hasSuffix: "never > 4", closest[4])
         expectEqual(closest[6], #"up{job="consul-servers"} never has a value"#)
-        expect(closest[7].hasSuffix("never > 0"), closest[7])
+        expect(closest[7], hasSuffix: "never > 0", closest[7])
         expectEqual(closest[8], "increase(consul_raft_boltdb_totalReadTxn[5m]) never has a value")
-        expect(closest[9].contains("where sum(increase(consul_raft_wal_log_appends[1m])) was from"), closest[9])
+        expect(closest[9], contains: "where sum(increase(consul_raft_wal_log_appends[1m])) was from", closest[9])
         // The reason is there once, whatever the number of scenarios.
         expectEqual(report.description.split(separator: "fires before the fault").count, 2)
-        expect(report.junit.contains(#"tests="10" failures="7""#))
-        expect(report.description.contains(#"the servers as job="consul""#))
+        expect(report.junit, contains: #"tests="10" failures="7""#)
+        expect(report.description, contains: #"the servers as job="consul""#)
     }
 
     /// The counter is 0 only on servers that have never led, so it depends on the seed which one survives.
@@ -166,14 +168,14 @@ struct AlertTestTests {
         let file = try Self.rules(("NoLeader", "max(consul_raft_state_leader) == 0", "0s"))
         let report = try Self.play(file, in: "quorum-loss", seeds: 10)
         let summary = report.alerts[0].scenarios[0]
-        expect((1...9).contains(summary.fired))
+        expect(summary.fired, isIn: 1...9)
         expectEqual(report.alerts[0].problem, "fires in only \(summary.fired) of 10 runs of quorum-loss")
         expect(!report.isGood)
-        expect(report.junit.contains(#"failures="1""#))
-        expect(report.description.contains("such as seed \(summary.silentSeeds[0])"))
+        expect(report.junit, contains: #"failures="1""#)
+        expect(report.description, contains: "such as seed \(summary.silentSeeds[0])")
         let lenient = try Self.play(file, in: "quorum-loss", seeds: 10, share: summary.fired * 10)
         expect(lenient.isGood)
-        expect(lenient.description.contains("may not work"))
+        expect(lenient.description, contains: "may not work")
     }
 
     /// Real configurations have other names, and rules use them.

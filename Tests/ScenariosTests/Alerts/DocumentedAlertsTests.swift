@@ -13,7 +13,7 @@ struct DocumentedAlertsTests {
 
     @Test func alerts_haveNoFindings() throws {
         let file = try RuleFile(parsing: Fixtures.file("docs/alerts/consul-alerts.yml"), name: "consul-alerts.yml")
-        expect(file.alerts.count >= 5)
+        expectAtLeast(file.alerts.count, 5)
         expect(RuleLint.check(file, Self.scraping).isEmpty)
     }
 
@@ -22,7 +22,7 @@ struct DocumentedAlertsTests {
         let queries =
             dashboard["panels"]?.elements.flatMap { $0["targets"]?.elements ?? [] }.compactMap { $0["expr"]?.text }
             ?? []
-        expect(queries.count >= 20)
+        expectAtLeast(queries.count, 20)
         for query in queries {
             let expression = query.replacingOccurrences(of: "$__rate_interval", with: "1m")
             let rule: JSONValue = ["record": "a:b", "expr": .string(expression)]
@@ -52,7 +52,8 @@ struct DocumentedAlertsTests {
         let text = try Fixtures.file("docs/alerts/prometheus.yml")
         var scraping = try Scraping(parsing: text, name: "prometheus.yml")
         scraping.hidesHostname = true
-        expect(scraping.hasAgents && scraping.hasExporter)
+        expect(scraping.hasAgents)
+        expect(scraping.hasExporter)
         let file = try RuleFile(parsing: Fixtures.file("docs/alerts/consul-alerts.yml"), name: "consul-alerts.yml")
         expectEqual(RuleLint.check(file, scraping).map(\.reason), [])
     }

@@ -29,7 +29,7 @@ struct RuleLabelsTests {
     /// Metrics, targets, aggregations, functions, operators and recording rules all add labels.
     @Test func rightLabels_haveNoFindings() throws {
         let file = try RuleFile(parsing: Fixtures.rules("labels/right"), name: "right.yml")
-        expect(file.rules.count > 20)
+        expectGreaterThan(file.rules.count, 20)
         expectEqual(RuleLint.check(file, Self.scraping).map { "\($0.rule) \($0.text)" }, [])
     }
 

@@ -52,7 +52,7 @@ struct RuleLintTests {
     @Test func gaugeOfRateLimitedCertificates_existsSinceConsul2() throws {
         let expression = "consul_leaf_certs_consecutive_rate_limit_errors > 3"
         var scraping = Scraping(hidesHostname: true)
-        expect(try lint(expression, scraping).contains("does not exist in Consul 1.22.0"))
+        try expect(lint(expression, scraping), contains: "does not exist in Consul 1.22.0")
         scraping.release = .v2_0
         expectEqual(try lint(expression, scraping), "")
     }

@@ -58,7 +58,7 @@ struct RuleSourceTests {
 
     @Test func mistakeInAConfigMap_hasItsPlaceInTheFile() {
         let text = "kind: ConfigMap\ndata:\n  a.yml: |\n    groups:\n    - name: a\n      rules: &a []\n"
-        expect(failure(text).hasPrefix("a.yml:6:14: anchors"), failure(text))
+        expect(failure(text), hasPrefix: "a.yml:6:14: anchors", failure(text))
     }
 
     @Test func manifestsWithoutRules_areAnError() {

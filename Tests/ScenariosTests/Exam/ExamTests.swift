@@ -70,7 +70,8 @@ struct ExamRuleTests {
         let rules = try ExamRule.rules(
             changedBy: #"rule "no timeout" { weak = 5  bad = 10 } rule "asks too often" { off = true }"#)
         let patience = try require(rules.first { $0.name == "no timeout" })
-        expect(patience.weak == 5 && patience.bad == 10)
+        expectEqual(patience.weak, 5)
+        expectEqual(patience.bad, 10)
         expectEqual([4, 7, 11].map(patience.verdict), [.good, .weak, .bad])
         expectEqual(rules.first { $0.name == "asks too often" }?.verdict(on: 1e9), .good)
     }
@@ -135,7 +136,7 @@ struct ExamReportTests {
 
     @Test func junit_hasFailures_andSituationsThatWereLeftOut() throws {
         let junit = try report("go-watch").junit
-        expect(junit.contains(#"tests="3" failures="1""#), junit)
-        expect(junit.contains(#"<skipped message="it holds no locks"/>"#), junit)
+        expect(junit, contains: #"tests="3" failures="1""#, junit)
+        expect(junit, contains: #"<skipped message="it holds no locks"/>"#, junit)
     }
 }

@@ -22,7 +22,7 @@ struct KVHistoryTests {
         var history = KVHistory()
         _ = history.invoke(.put("a"), "k", by: 1, at: .zero)
         expectEqual(history.operations[0].outcome, .unknown)
-        expect(history.operations[0].completedAt == nil)
+        expectNil(history.operations[0].completedAt)
     }
 
     @Test func description_hasClientTimesAndOutcome() {

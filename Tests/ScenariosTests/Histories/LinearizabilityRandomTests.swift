@@ -21,7 +21,8 @@ struct LinearizabilityRandomTests {
             expectEqual(isValid, expected, "seed \(seed): \(verdict)\n\(history.text)")
             if seed % 4 == 0 { expect(isValid, "seed \(seed): a right store's history\n\(history.text)") }
         }
-        expect(counts[true, default: 0] > 500 && counts[false, default: 0] > 500, "\(counts)")
+        expectGreaterThan(counts[true, default: 0], 500, "\(counts)")
+        expectGreaterThan(counts[false, default: 0], 500, "\(counts)")
     }
 
     @Test func longHistories_ofARightStore_areValid_andSpoiledOnesAreMostlyNot() {
@@ -32,7 +33,7 @@ struct LinearizabilityRandomTests {
             expectEqual(LinearizabilityChecker.check(right), .valid, "seed \(seed)")
             if case .violated = LinearizabilityChecker.check(store.spoiled(right)) { violated += 1 }
         }
-        expect(violated > 20, "\(violated)")
+        expectGreaterThan(violated, 20, "\(violated)")
     }
 }
 

@@ -23,7 +23,8 @@ struct CallerTests {
         let variation = try Variation("finds=dns,blocking query,haproxy,dns once", in: scenario)
         let table = try ScenarioComparison(scenario, [variation], seeds: 1...1) { _ in }.table
         let shares = try table.dropFirst().map { try require(Double($0[1].dropLast())) }
-        expect(shares.dropLast().allSatisfy { $0 > 0 && $0 < 5 } && shares[3] > 8, "\(table)")
+        expect(shares.dropLast().allSatisfy { $0 > 0 && $0 < 5 }, "\(table)")
+        expectGreaterThan(shares[3], 8, "\(table)")
     }
 
     @Test func report_showsTheInstances_andWhoCallsTheDead() throws {
@@ -36,7 +37,8 @@ struct CallerTests {
         expectEqual(states.map { "\($0[1]) \($0[2])" }, ["running 0", "down 0", "down 1", "starting 1", "running 0"])
         expectEqual([0, 1, 3, 4].map { states[$0][0] }, ["0", "5", "45", "47"])
         let loads = instances.compactMap { $0["calls"] }, errors = loads.map { $0.text("errors") }
-        expect(Int(errors[0]) ?? 0 > 50 && errors[1...] == ["0", "0", "0"], "\(errors)")
+        expectGreaterThan(Int(errors[0]) ?? 0, 50, "\(errors)")
+        expectEqual(errors[1...], ["0", "0", "0"], "\(errors)")
         let calls = loads.compactMap { Int($0.text("requests")) }.reduce(0, +)
         expectEqual("\(calls)", report["loads"]?.elements[0].text("requests"))
     }
@@ -52,6 +54,6 @@ struct CallerTests {
         let scenario = try Self.scenario(#"finds = "dns once"  timeout = "2s""#, count: 7)
         let again = try Scenario(parsing: scenario.text)
         expectEqual(again.text, scenario.text)
-        expect(again.text.contains(#"instances "web" { count = 7 }"#), again.text)
+        expect(again.text, contains: #"instances "web" { count = 7 }"#, again.text)
     }
 }

@@ -32,7 +32,8 @@ struct ScenarioComparisonTests {
             table.dropFirst().map { $0.prefix(2) },
             [["1ms", "1/s"], ["1ms", "10/s"], ["20s", "1/s"], ["20s", "10/s"]])
         let outages = try table.dropFirst().map { try require(Double($0[5].dropLast())) }
-        expect(outages[0] < 15 && outages[2] > 20, "\(table)")
+        expectLessThan(outages[0], 15, "\(table)")
+        expectGreaterThan(outages[2], 20, "\(table)")
     }
 
     @Test func table_showsHowLongAnExpectationWasFalse() throws {
@@ -41,7 +42,7 @@ struct ScenarioComparisonTests {
         let table = try ScenarioComparison(scenario, [variation], seeds: 1...1) { _ in }.table
         expectEqual(table[0][3], "until missing of web = 0")
         expectEqual(table[1][3], "0.0s")
-        expect(Double(table[2][3].dropLast()) ?? 0 > 15, "\(table)")
+        expectGreaterThan(Double(table[2][3].dropLast()) ?? 0, 15, "\(table)")
     }
 
     @Test func timeThatEndsAtItsLimit_isShownAsALowerBound() throws {
@@ -53,7 +54,7 @@ struct ScenarioComparisonTests {
         let variation = try Variation("raft_multiplier=1,5", in: scenario)
         let comparison = try ScenarioComparison(scenario, [variation], seeds: 1...1) { _ in }
         expectEqual(comparison.table[0][2], "until leader elected")
-        expect(Double(comparison.table[1][2].dropLast()) ?? 4 < 4, "\(comparison.table)")
+        expectLessThan(Double(comparison.table[1][2].dropLast()) ?? 4, 4, "\(comparison.table)")
         expectEqual(comparison.table[2][2], "> 4.0s")
         expectEqual(comparison.timing, "raft_multiplier 1 and 5")
         let rows = try require(JSONValue.reading(Array(comparison.json.utf8))).elements
@@ -68,9 +69,10 @@ struct ScenarioComparisonTests {
     @Test func everyReport_namesTheMultiplier() throws {
         let run = try Self.scenario().run()
         expectEqual(run.raftMultiplier, 5)
-        expect(run.description.contains("raft_multiplier 5"), "\(run)")
-        expect(run.json.contains(#""raft_multiplier":5"#) && run.html.contains(#""raft_multiplier":5"#))
-        expect(run.junit.contains(#"<property name="raft_multiplier" value="5"/>"#))
+        expect(run.description, contains: "raft_multiplier 5", "\(run)")
+        expect(run.json, contains: #""raft_multiplier":5"#)
+        expect(run.html, contains: #""raft_multiplier":5"#)
+        expect(run.junit, contains: #"<property name="raft_multiplier" value="5"/>"#)
     }
 
     @Test func watchers_askLessOften_withALowerRate() throws {
@@ -78,14 +80,14 @@ struct ScenarioComparisonTests {
         let variation = try Variation("rate=10/s,4/m", in: scenario)
         let table = try ScenarioComparison(scenario, [variation], seeds: 1...1) { _ in }.table
         let requests = try table.dropFirst().map { try require(Int($0[4])) }
-        expect(requests[0] > 4 * requests[1], "\(table)")
+        expectGreaterThan(requests[0], 4 * requests[1], "\(table)")
     }
 
     @Test func manySeeds_haveAMedianAndAWorst() throws {
         let table = try Self.table("writers=1,3", seeds: 1...3)
         expectEqual(table.count, 3)
         expectEqual(table[1].last, "0 of 3 held")
-        expect(table[1][1].hasSuffix("%)"), "\(table)")
+        expect(table[1][1], hasSuffix: "%)", "\(table)")
     }
 
     /// Fields with their default values are not in the file.

@@ -26,7 +26,7 @@ struct ScenarioRunTests {
             testbed = own
             expect(try scenario.run(on: own).holds)
         }
-        expect(testbed == nil)
+        expectNil(testbed)
     }
 
     @Test func run_isTheSame_withoutLogsAndMetrics() throws {
@@ -39,7 +39,7 @@ struct ScenarioRunTests {
         let runs = try [1, 1, 2].map { try Self.loss(errors: "50%").run(seed: $0) }
         expect(runs[0].holds, "\(runs[0])")
         expectEqual(runs[0].json, runs[1].json)
-        expect(runs[0].trace != runs[2].trace)
+        expectNotEqual(runs[0].trace, runs[2].trace)
     }
 
     @Test func scenario_isRefused_whenItNeedsMoreMemoryThanThereIs() throws {
@@ -54,12 +54,14 @@ struct ScenarioRunTests {
         let run = try scenario.run(seed: 1)
         expectEqual(run.outcome, .broken)
         expectEqual(run.failures.count, 1)
-        expect(run.description.contains(#"that = "errors of orders < 1": found "#))
-        expect(run.description.contains(#"step 1: crash = "leader""#))
-        expect(run.description.contains("fake-consul scenario run FILE -seed 1"))
+        expect(run.description, contains: #"that = "errors of orders < 1": found "#)
+        expect(run.description, contains: #"step 1: crash = "leader""#)
+        expect(run.description, contains: "fake-consul scenario run FILE -seed 1")
         let short = scenario.shortened(seed: 1)
         try expectEqual(short.run(seed: 1).outcome, .broken)
-        expect(short.loads.count == 1 && short.steps.count == 1 && short.expectations.count == 1)
+        expectEqual(short.loads.count, 1)
+        expectEqual(short.steps.count, 1)
+        expectEqual(short.expectations.count, 1)
     }
 
     @Test func shortestScenario_breaksTheSameExpectation() throws {
@@ -236,7 +238,9 @@ struct ScenarioRunTests {
     @Test func reports_escapeWhatTheyShow() throws {
         let run = try Scenario("</script><b>\u{0} & \"x\"") { Expect("value of <k> = \"&\"") }.run()
         expectEqual(run.outcome, .broken)
-        expect(!run.html.contains("</script><b>") && run.html.contains(#"\u003c/script\u003e"#))
-        expect(run.junit.contains("&lt;k> = \\&quot;&amp;\\&quot;") && !run.junit.contains("\u{0}"), "\(run.junit)")
+        expect(!run.html.contains("</script><b>"))
+        expect(run.html, contains: #"\u003c/script\u003e"#)
+        expect(run.junit, contains: "&lt;k> = \\&quot;&amp;\\&quot;", "\(run.junit)")
+        expect(!run.junit.contains("\u{0}"), "\(run.junit)")
     }
 }

@@ -14,7 +14,7 @@ struct CertificateTests {
         expectEqual(root.subject.commonName, "Test Root")
         expectEqual(root.alternativeNames.uris, [Self.trust])
         expect(root.isAuthority)
-        expect(root.pathLength == nil)
+        expectNil(root.pathLength)
         expectEqual(root.subjectKeyID, root.authorityKeyID)
         expectEqual(root.subjectKeyID.count, 20)
         expectEqual(root.notAfter - root.notBefore, 3650 * 86_400)
@@ -40,7 +40,7 @@ struct CertificateTests {
         guard case .ec(.p384, _) = request.publicKey else { throw CryptoError("no key of P-384") }
         var bent = request.der
         bent[40] ^= 1
-        expect((try? CertificateRequest(der: bent))?.isSigned != true)
+        expectNotEqual((try? CertificateRequest(der: bent))?.isSigned, true)
     }
 
     @Test func ownRequest_verifies() throws {

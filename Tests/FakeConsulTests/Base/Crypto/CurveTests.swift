@@ -89,9 +89,9 @@ struct CurveTests {
         bent[bent.count - 1] ^= 1
         expect(!group.isPublicKey(bent))
         expect(!group.verify(hash, r: r, s: s, key: bent))
-        expect(group.publicKey(of: zero) == nil)
-        expect(group.publicKey(of: large) == nil)
-        expect(group.sign(hash, key: large, .sha256) == nil)
+        expectNil(group.publicKey(of: zero))
+        expectNil(group.publicKey(of: large))
+        expectNil(group.sign(hash, key: large, .sha256))
     }
 
     /// The order's own multiple of the generator is the point at infinity: one less and one more lie opposite.
@@ -101,8 +101,8 @@ struct CurveTests {
         let first = try require(group.publicKey(of: [1]))
         let last = try require(group.publicKey(of: BigEndian.subtract(order, [1])))
         expectEqual(first[1..<33], last[1..<33])
-        expect(first[33...] != last[33...])
-        expect(group.publicKey(of: order) == nil)
+        expectNotEqual(first[33...], last[33...])
+        expectNil(group.publicKey(of: order))
     }
 
     @Test func privateKey_isBelowTheOrder_evenForBytesThatAreNot() {

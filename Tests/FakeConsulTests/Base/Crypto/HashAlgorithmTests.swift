@@ -46,8 +46,8 @@ struct HashAlgorithmTests {
     @Test(arguments: 100..<140) func lengthsAroundABlock_areHashedWhole(_ count: Int) {
         let bytes = [UInt8](repeating: 7, count: count)
         expectEqual(SHA512.hash(bytes).count, 64)
-        expect(SHA512.hash(bytes) != SHA512.hash(bytes + [7]))
-        expect(SHA1.hash(bytes) != SHA1.hash(bytes + [7]))
+        expectNotEqual(SHA512.hash(bytes), SHA512.hash(bytes + [7]))
+        expectNotEqual(SHA1.hash(bytes), SHA1.hash(bytes + [7]))
     }
 
     /// RFC 4231, test cases 2 and 6.

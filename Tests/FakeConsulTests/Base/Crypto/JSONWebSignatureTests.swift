@@ -23,7 +23,7 @@ struct JSONWebSignatureTests {
     @Test func es256_verifies() throws {
         let token = try JSONWebSignature(Self.es256)
         expectEqual(token.algorithmName, "ES256")
-        expect(String(decoding: token.payload, as: UTF8.self).hasPrefix("{\"iss\":\"joe\""))
+        expect(String(decoding: token.payload, as: UTF8.self), hasPrefix: "{\"iss\":\"joe\"")
         expect(token.isSigned(by: try es256Key))
         expect(!token.isSigned(by: try PublicKey(pem: CryptoSamples.rsaPublic)))
     }

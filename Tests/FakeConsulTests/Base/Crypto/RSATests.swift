@@ -60,7 +60,7 @@ struct RSATests {
         // The version, the modulus, both exponents, and the factors.
         let numbers: [UInt8] = [0, 15, 3, 3, 1, 15]
         let key = DERWriter.sequence { der in for number in numbers { der.unsigned([number]) } }
-        expect((try? RSAPrivateKey(pkcs1: key)) == nil)
+        expectNil(try? RSAPrivateKey(pkcs1: key))
     }
 
     @Test func strangeKeys_areRefused() {

@@ -20,7 +20,8 @@ struct FaultTableTests {
         let first = add(.crash("s1"), agents: [0])
         let second = add(.crash(.servers), agents: [0, 1])
         table.remove(first)
-        expect(table.state(of: 0).isDown && table.state(of: 1).isDown)
+        expect(table.state(of: 0).isDown)
+        expect(table.state(of: 1).isDown)
         table.remove(second)
         expectEqual(table.state(of: 0), AgentFaults())
     }
@@ -31,7 +32,8 @@ struct FaultTableTests {
         let over = table.release(0) { $0.kind == "crash" }
         expectEqual(over.map(\.id.description), ["f1"])
         expectEqual(table.active.map(\.id), [second])
-        expect(!table.state(of: 0).isDown && table.state(of: 1).isDown)
+        expect(!table.state(of: 0).isDown)
+        expect(table.state(of: 1).isDown)
     }
 
     @Test mutating func faultsOfOneAgent_areCombined() {
@@ -45,7 +47,8 @@ struct FaultTableTests {
         expectEqual(table.clockRate(of: 0), 1.25)
         expectEqual(table.clockError(of: 0, at: Instant(nanoseconds: 0)), .seconds(3))
         expectEqual(table.clockError(of: 0, at: Instant(nanoseconds: 0) + .seconds(4)), .seconds(4))
-        expect(state.lagTime == .seconds(3) && state.lagEntries == 7)
+        expectEqual(state.lagTime, .seconds(3))
+        expectEqual(state.lagEntries, 7)
         expectEqual(state.gray, .stall(nil))
         expectEqual(table.state(of: 1), AgentFaults())
     }
@@ -57,6 +60,6 @@ struct FaultTableTests {
 
     @Test func ids_areReadBack() {
         expectEqual(FaultID("f12")?.description, "f12")
-        for text in ["", "f", "f0", "f-1", "12", "f01", "f99999999999999999999"] { expect(FaultID(text) == nil) }
+        for text in ["", "f", "f0", "f-1", "12", "f01", "f99999999999999999999"] { expectNil(FaultID(text)) }
     }
 }

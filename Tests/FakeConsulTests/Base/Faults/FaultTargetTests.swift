@@ -27,7 +27,10 @@ struct FaultTargetTests {
         let cuts = try target(.partition([["s1"], ["s2"]]), at: Self.three).links?.ends ?? []
         let pairs = cuts.map { [$0.source.number, $0.target.number] }
         expectEqual(pairs.count, 10)
-        expect(pairs.contains([0, 1]) && pairs.contains([1, 0]) && pairs.contains([0, 2]) && pairs.contains([3, 1]))
+        expect(pairs.contains([0, 1]))
+        expect(pairs.contains([1, 0]))
+        expect(pairs.contains([0, 2]))
+        expect(pairs.contains([3, 1]))
         expect(!pairs.contains([2, 3]))
     }
 

@@ -42,20 +42,21 @@ struct RosterTests {
         var aim = Aim(at: Self.world, random: SeededRandom(seed: seed))
         let minority = try aim.agents(.minority.in("dc1"))
         let majority = try aim.agents(.majority.in("dc1"))
-        expect(minority.count == 2 && majority.count == 3)
+        expectEqual(minority.count, 2)
+        expectEqual(majority.count, 3)
         expectEqual((minority + majority).sorted(), [0, 1, 2, 3, 4])
     }
 
     @Test func draws_followTheSeed() throws {
         let draws = try (0..<20).map { try names(.follower.in("dc1"), seed: $0) }
         try expectEqual((0..<20).map { try names(.follower.in("dc1"), seed: $0) }, draws)
-        expect(Set(draws).count > 1)
+        expectGreaterThan(Set(draws).count, 1)
     }
 
     @Test func client_isOneOfTheClientAgents() throws {
         let draws = try (0..<20).map { try names(.client.in("dc1"), seed: $0) }
-        expect(
-            Set(draws.flatMap { $0 }).isSubset(of: try names(.clients.in("dc1"))) && draws.allSatisfy { $0.count == 1 })
+        expect(Set(draws.flatMap { $0 }).isSubset(of: try names(.clients.in("dc1"))))
+        expect(draws.allSatisfy { $0.count == 1 })
     }
 
     @Test func follower_isOneThatRuns_andTheSameInAllOfAFault() throws {

@@ -49,6 +49,7 @@ struct Base64Tests {
             [UInt8](repeating: 7, count: 100).withUnsafeBufferPointer { Base64.standard.append($0, to: &text) }
             capacities.insert(text.capacity)
         }
-        expect(text.count == 2_000 * 136 && capacities.count < 30)
+        expectEqual(text.count, 2_000 * 136)
+        expectLessThan(capacities.count, 30)
     }
 }

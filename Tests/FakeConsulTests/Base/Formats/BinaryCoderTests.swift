@@ -20,13 +20,22 @@ struct BinaryCoderTests {
     @Test func values_roundTrip() {
         expect(comesBack([0, 1, -1, 63, -64, 64, 300, Int64.max, .min]))
         expect(comesBack([0, 127, 128, 16_383, 16_384, UInt64.max]))
-        expect(comesBack([-5, Int.max, .min]) && comesBack([UInt32.max]) && comesBack([0, UInt8.max]))
-        expect(comesBack(-0.1) && comesBack(Duration.milliseconds(-1500)) && comesBack([true, false]))
-        expect(comesBack(["é", ""]) && comesBack([Pair(name: "a", number: 1), Pair()]))
-        expect(comesBack(Pair?.none) && comesBack(Set(["b", "a"])))
+        expect(comesBack([-5, Int.max, .min]))
+        expect(comesBack([UInt32.max]))
+        expect(comesBack([0, UInt8.max]))
+        expect(comesBack(-0.1))
+        expect(comesBack(Duration.milliseconds(-1500)))
+        expect(comesBack([true, false]))
+        expect(comesBack(["é", ""]))
+        expect(comesBack([Pair(name: "a", number: 1), Pair()]))
+        expect(comesBack(Pair?.none))
+        expect(comesBack(Set(["b", "a"])))
     }
 
-    @Test func smallNumbers_takeOneByte() { expect((-64).binaryForm == [127] && UInt64(127).binaryForm == [127]) }
+    @Test func smallNumbers_takeOneByte() {
+        expectEqual((-64).binaryForm, [127])
+        expectEqual(UInt64(127).binaryForm, [127])
+    }
 
     @Test func sets_areWrittenSorted() {
         expectEqual(Set(["b", "a", "é", "B"]).binaryForm, ["B", "a", "b", "é"].binaryForm)

@@ -16,5 +16,5 @@ struct GoQuoteUnquoteTests {
     @Test(arguments: [
         "", "\"", "\"a", "a", #""\q""#, #""\'""#, #""\x4""#, #""\400""#, #""\ud800""#, #""\U00110000""#, "\"a\nb\"",
         "`a`b`", #""a"b""#,
-    ]) func malformedLiteral_meansNothing(_ literal: String) { expect(GoQuote.unquote(Array(literal.utf8)) == nil) }
+    ]) func malformedLiteral_meansNothing(_ literal: String) { expectNil(GoQuote.unquote(Array(literal.utf8))) }
 }

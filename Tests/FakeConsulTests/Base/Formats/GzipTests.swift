@@ -116,7 +116,7 @@ struct GzipTests {
             let bytes = Self.noise(count)
             let file = Gzip.store(bytes)
             try expectEqual(Gzip.decompress(file, limit: count), bytes)
-            expect(file.count <= count + 5 * (count / 65_535 + 1) + 18)
+            expectAtMost(file.count, count + 5 * (count / 65_535 + 1) + 18)
         }
     }
 
@@ -127,7 +127,8 @@ struct GzipTests {
             sizes.append(output.count)
             return output.count < 1000 ? 1000 : nil
         }
-        expect(start.count < 2000 && sizes.count == 2)
+        expectLessThan(start.count, 2000)
+        expectEqual(sizes.count, 2)
         #expect(throws: FormatError("enough")) {
             try Gzip.decompress(bomb, limit: 100_000) { _ throws(FormatError) in throw FormatError("enough") }
         }

@@ -17,13 +17,13 @@ struct IPAddressTests {
     @Test(arguments: [
         "", "1.2.3", "1.2.3.4.5", "256.1.1.1", "01.2.3.4", "+1.2.3.4", "1.2.3.4 ", ":::", "1::2::3", "1:2:3:4:5:6:7",
         "1:2:3:4:5:6:7:8:9", "::12345", "fe80::1%eth0", "::1.2.3.4:5", "1:2:3:4:5:6:7::8:9", ":1", "1:", "::g", "::-1",
-    ]) func invalidText_isRefused(_ text: String) { expect(IPAddress(text) == nil) }
+    ]) func invalidText_isRefused(_ text: String) { expectNil(IPAddress(text)) }
 
     @Test func bytes_roundTrip() {
         expectEqual(IPAddress("1.2.3.4")?.bytes, [1, 2, 3, 4])
         let v6 = IPAddress("2001:db8::1")
         expectEqual(v6.flatMap { IPAddress(bytes: $0.bytes) }, v6)
-        expect(IPAddress(bytes: [1, 2, 3]) == nil)
+        expectNil(IPAddress(bytes: [1, 2, 3]))
     }
 
     @Test func port_standsBehindBracketsInV6() {

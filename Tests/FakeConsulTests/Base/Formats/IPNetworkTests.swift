@@ -20,7 +20,7 @@ struct IPNetworkTests {
     }
 
     @Test(arguments: ["", "10.0.0.0", "10.0.0.0/", "10.0.0.0/33", "10.0.0.0/-1", "10.0.0/8", "::/129", "::/x"])
-    func invalidText_isRefused(_ text: String) { expect(IPNetwork(text) == nil) }
+    func invalidText_isRefused(_ text: String) { expectNil(IPNetwork(text)) }
 
     @Test func containment_isOfOneFamily() {
         let network = IPNetwork("10.0.0.0/8")

@@ -42,8 +42,11 @@ struct JSONObjectReaderTests {
 
     @Test func names_foldAsInGo() {
         expect("NODE_meta".matchesGoField("Node_Meta"))
-        expect("\u{212a}ind".matchesGoField("kind") && "Tag\u{17f}".matchesGoField("tags"))
-        expect(!"node".matchesGoField("nodes") && !"n\u{f6}de".matchesGoField("node") && !"@ode".matchesGoField("`ode"))
+        expect("\u{212a}ind".matchesGoField("kind"))
+        expect("Tag\u{17f}".matchesGoField("tags"))
+        expect(!"node".matchesGoField("nodes"))
+        expect(!"n\u{f6}de".matchesGoField("node"))
+        expect(!"@ode".matchesGoField("`ode"))
     }
 
     @Test func absentAndNull_leaveTheZeroValue() throws {
@@ -124,8 +127,10 @@ struct JSONObjectReaderTests {
     @Test func nested_areRead() throws {
         let found = try service(
             #"{"service":{"port":5,"checks":[{"check_name":"a","Name":"","TTL":"10s"},{"Name":"b"},null]}}"#)
-        expect(found?.port == 5 && found?.checks == ["a", "b", ""] && found?.ttl == .seconds(10))
-        try expect(service(#"{"service":null}"#) == nil)
+        expectEqual(found?.port, 5)
+        expectEqual(found?.checks, ["a", "b", ""])
+        expectEqual(found?.ttl, .seconds(10))
+        try expectNil(service(#"{"service":null}"#))
         try expectEqual(service(#"{"service":{"port":1},"Service":{"checks":[]}}"#)?.port, 1)
     }
 

@@ -22,21 +22,24 @@ struct LogFramesTests {
 
     @Test func records_roundTrip() throws {
         let (found, end) = try read(Self.file)
-        expect(found == Self.records && end == Self.file.count)
+        expectEqual(found, Self.records)
+        expectEqual(end, Self.file.count)
     }
 
     @Test func tornTail_isLeftOff_whereverItIsTorn() throws {
         let last = Self.file.count - 13
         for count in last..<Self.file.count {
             let (found, end) = try read(Array(Self.file[..<count]))
-            expect(found == Array(Self.records.dropLast()) && end == last)
+            expectEqual(found, Array(Self.records.dropLast()))
+            expectEqual(end, last)
         }
     }
 
     @Test func tailOfZeroesOrRubbish_isLeftOff() throws {
         for tail in [[UInt8](repeating: 0, count: 5000), Array("rubbish that no record follows".utf8)] {
             let (found, end) = try read(Self.file + tail)
-            expect(found == Self.records && end == Self.file.count)
+            expectEqual(found, Self.records)
+            expectEqual(end, Self.file.count)
         }
     }
 

@@ -46,7 +46,8 @@ struct LooseObjectReaderTests {
 
     @Test func canonicalName_winsOverTheAlias() throws {
         let (entry, unused) = try read(#"{"proto":"a","Protocol":"b"}"#)
-        expect(entry.protocolName == "b" && unused == [])
+        expectEqual(entry.protocolName, "b")
+        expectEqual(unused, [])
     }
 
     @Test func null_isAsGoodAsAbsent() throws {

@@ -9,15 +9,19 @@ struct ProtobufMessageTests {
     @Test func fields_areFoundByNumber() throws {
         let message = try ProtobufMessage([0x08, 0x96, 0x01, 0x12, 7] + Array("testing".utf8) + [0x12, 0])
         expectEqual(message.uint(1), 150)
-        try expect(message.texts(2) == ["testing", ""] && message.text(2) == "")
-        expect(message.uint(9) == 0 && message.uint(2) == 0)
-        try expect(message.texts(1).isEmpty && message.message(3) == nil)
+        try expectEqual(message.texts(2), ["testing", ""])
+        try expectEqual(message.text(2), "")
+        expectEqual(message.uint(9), 0)
+        expectEqual(message.uint(2), 0)
+        try expect(message.texts(1).isEmpty)
+        try expectNil(message.message(3))
     }
 
     @Test func repeatedSubmessages_areMerged() throws {
         let message = try ProtobufMessage([0x0a, 2, 8, 1, 0x0a, 2, 16, 2])
         let inner = try require(message.message(1))
-        expect(inner.uint(1) == 1 && inner.uint(2) == 2)
+        expectEqual(inner.uint(1), 1)
+        expectEqual(inner.uint(2), 2)
         try expectEqual(message.messages(1).map { $0.uint(2) }, [0, 2])
     }
 

@@ -13,7 +13,7 @@ struct StrictObjectTests {
         let text = try object.text("a")
         expectEqual(text, "x")
         let again = try object.text("a")
-        expect(again == nil)
+        expectNil(again)
         let number = try object.integer("n", in: 0...10)
         expectEqual(number, 7)
         let flag = try object.bool("t")
@@ -23,7 +23,7 @@ struct StrictObjectTests {
         let list = try object.texts("l", upTo: 1)
         expectEqual(list, ["p"])
         let null = try object.text("null")
-        expect(null == nil)
+        expectNil(null)
         #expect(throws: SettingError("unknown field; did you mean a?", field: "o")) { try object.finish() }
         let found = try object.object("o")
         var inner = try require(found)

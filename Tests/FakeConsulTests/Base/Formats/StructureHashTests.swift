@@ -38,7 +38,7 @@ struct StructureHashTests {
 
     @Test func order_countsInListsOnly() {
         let (a, b) = (StructureHash.string("a"), StructureHash.string("b"))
-        expect(StructureHash.list([a, b]) != .list([b, a]))
+        expectNotEqual(StructureHash.list([a, b]), .list([b, a]))
         expectEqual(StructureHash.map([(a, b), (b, a)]), .map([(b, a), (a, b)]))
         expectEqual(StructureHash.structure("X", [("a", a), ("b", b)]), .structure("X", [("b", b), ("a", a)]))
         expectEqual(StructureHash.structure("X", []), .string("X"))

@@ -21,7 +21,9 @@ struct ChunkedDecoderTests {
         ("3 \t\r\nabc\r\n0\r\n\r\n", "abc", ""), ("0\r\nT: 1\r\nU: 2\r\n\r\nrest", "", "rest"),
     ]) func body_isRead_whenChunksAreWellFormed(_ text: String, _ body: String, _ rest: String) {
         let (progress, read, left) = decode(text)
-        expect(progress == .finished && read == body && left == rest)
+        expectEqual(progress, .finished)
+        expectEqual(read, body)
+        expectEqual(left, rest)
     }
 
     @Test(arguments: [

@@ -8,11 +8,17 @@ import Testing
 struct ClientURLTests {
     @Test func parts_areGos() throws {
         let url = try ClientURL(parsing: "HTTP://user:p%40ss@[::1]:8080/a b/c?q=1&r#frag")
-        expect(url.scheme == "http" && url.userInfo == "user:p@ss" && url.host == "[::1]:8080")
-        expect(url.hostName == "::1" && url.port == "8080" && url.requestTarget == "/a%20b/c?q=1&r")
+        expectEqual(url.scheme, "http")
+        expectEqual(url.userInfo, "user:p@ss")
+        expectEqual(url.host, "[::1]:8080")
+        expectEqual(url.hostName, "::1")
+        expectEqual(url.port, "8080")
+        expectEqual(url.requestTarget, "/a%20b/c?q=1&r")
         expectEqual(url.text, "http://user:***@[::1]:8080/a%20b/c?q=1&r")
         let plain = try ClientURL(parsing: "https://web")
-        expect(plain.port == "443" && plain.requestTarget == "/" && plain.text == "https://web")
+        expectEqual(plain.port, "443")
+        expectEqual(plain.requestTarget, "/")
+        expectEqual(plain.text, "https://web")
     }
 
     @Test(arguments: [

@@ -16,7 +16,7 @@ struct HTTPHeadersTests {
     @Test func value_isFound_whateverTheCase() {
         expectEqual(received[HTTPHeader("X-CONSUL-TOKEN")], "a")
         expectEqual(received.all(token), ["a", "b"])
-        expect(received[.accept] == nil)
+        expectNil(received[.accept])
     }
 
     @Test func setting_replacesReceivedFields() {
@@ -26,7 +26,7 @@ struct HTTPHeadersTests {
         expectEqual(headers.all(token), ["c", "d"])
         expectEqual(headers.fields.map(\.name.name), ["Host", "X-Consul-Token", "X-Consul-Token"])
         headers[.host] = nil
-        expect(headers[.host] == nil)
+        expectNil(headers[.host])
     }
 
     @Test func canonicalName_isGos() {

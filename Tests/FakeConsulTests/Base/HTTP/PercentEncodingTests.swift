@@ -8,8 +8,8 @@ import Testing
 struct PercentEncodingTests {
     @Test func path_keepsPlusAndGivesBytes() {
         expectEqual(PercentEncoding.decodePath("a+b%2F%fF".utf8), Array("a+b/".utf8) + [0xff])
-        expect(PercentEncoding.decodePath("a%2".utf8) == nil)
-        expect(PercentEncoding.decodePath("%G0".utf8) == nil)
+        expectNil(PercentEncoding.decodePath("a%2".utf8))
+        expectNil(PercentEncoding.decodePath("%G0".utf8))
     }
 
     @Test func encoding_isGos() {

@@ -24,6 +24,6 @@ struct ProtocolRefusalTests {
         let get = try require(ParserHarness().requests(in: "GET * HTTP/1.0\r\n\r\n").first?.request)
         expectEqual(get.asteriskFormResponse?.status, .badRequest)
         let path = try require(ParserHarness().requests(in: "GET /* HTTP/1.0\r\n\r\n").first?.request)
-        expect(path.asteriskFormResponse == nil)
+        expectNil(path.asteriskFormResponse)
     }
 }

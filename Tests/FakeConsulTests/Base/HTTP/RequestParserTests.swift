@@ -166,6 +166,7 @@ struct RequestParserTests {
             Issue.record("no request");
             return
         }
-        expect(parser.isIdle && parser.bufferedCount == 0)
+        expect(parser.isIdle)
+        expectEqual(parser.bufferedCount, 0)
     }
 }

@@ -33,40 +33,49 @@ struct ResponseWriterTests {
     }
 
     @Test func unknownStatus_isWordedAsInGo() {
-        expect(write(Response(status: HTTPStatus(299))).text.hasPrefix("HTTP/1.1 299 status code 299\r\n"))
-        expect(write(Response(status: .payloadTooLarge)).text.hasPrefix("HTTP/1.1 413 Request Entity Too Large\r\n"))
+        expect(write(Response(status: HTTPStatus(299))).text, hasPrefix: "HTTP/1.1 299 status code 299\r\n")
+        expect(write(Response(status: .payloadTooLarge)).text, hasPrefix: "HTTP/1.1 413 Request Entity Too Large\r\n")
     }
 
     @Test func connection_closes_whenTheClientOrTheHandlerSaysSo() {
         let asked = write(Response(), MessageFraming(wantsClose: true))
-        expect(!asked.stays && asked.text.contains("\r\nConnection: close\r\n"))
+        expect(!asked.stays)
+        expect(asked.text, contains: "\r\nConnection: close\r\n")
         let forced = write(Response(), MessageFraming(mustClose: true))
-        expect(!forced.stays && forced.text.contains("\r\nConnection: close\r\n"))
+        expect(!forced.stays)
+        expect(forced.text, contains: "\r\nConnection: close\r\n")
         let handler = write(Response(headers: HTTPHeaders([(.connection, "close")])))
-        expect(!handler.stays && handler.text.components("Connection") == 1)
+        expect(!handler.stays)
+        expectEqual(handler.text.components("Connection"), 1)
     }
 
     @Test func oldClient_keepsTheConnection_onlyWhenItAsks() {
         let plain = write(Response(), MessageFraming(isHTTP11: false, wantsClose: true))
-        expect(!plain.stays && plain.text.hasPrefix("HTTP/1.0 200 OK\r\n") && plain.text.components("Connection") == 0)
+        expect(!plain.stays)
+        expect(plain.text, hasPrefix: "HTTP/1.0 200 OK\r\n")
+        expectEqual(plain.text.components("Connection"), 0)
         let kept = write(Response(), MessageFraming(isHTTP11: false, wantsHTTP10KeepAlive: true))
-        expect(kept.stays && kept.text.contains("\r\nConnection: keep-alive\r\n"))
+        expect(kept.stays)
+        expect(kept.text, contains: "\r\nConnection: keep-alive\r\n")
     }
 
     @Test func headAnswer_hasTheLengthButNoBody() {
         let answer = write(Response(status: .methodNotAllowed, body: Array("nope".utf8)), MessageFraming(method: .head))
-        expect(answer.text.contains("Content-Length: 4\r\n") && answer.text.hasSuffix("\r\n\r\n"))
+        expect(answer.text, contains: "Content-Length: 4\r\n")
+        expect(answer.text, hasSuffix: "\r\n\r\n")
         expectEqual(write(Response(), MessageFraming(method: .head)).text.components("Content-Length"), 0)
     }
 
     @Test func bodilessStatus_hasNeitherLengthNorBody() {
         let answer = write(Response(status: HTTPStatus(204), body: Array("x".utf8)))
-        expect(answer.stays && answer.text.components("Content-Length") == 0 && answer.text.hasSuffix("\r\n\r\n"))
+        expect(answer.stays)
+        expectEqual(answer.text.components("Content-Length"), 0)
+        expect(answer.text, hasSuffix: "\r\n\r\n")
     }
 
     @Test func headerValue_cannotForgeALine() {
         let answer = write(Response(headers: HTTPHeaders([(.location, "/a\r\nSet-Cookie: x")])))
-        expect(answer.text.contains("Location: /a  Set-Cookie: x\r\n"))
+        expect(answer.text, contains: "Location: /a  Set-Cookie: x\r\n")
     }
 
     @Test func stream_isChunked_whenTheClientKnowsChunks() {
@@ -77,8 +86,8 @@ struct ResponseWriterTests {
         writer.writePiece([], into: &output)
         writer.end(into: &output)
         let text = String(decoding: output, as: UTF8.self)
-        expect(text.contains("Transfer-Encoding: chunked\r\n"))
-        expect(text.hasSuffix("\r\n\r\n10\r\nhello, stream 16\r\n0\r\n\r\n"))
+        expect(text, contains: "Transfer-Encoding: chunked\r\n")
+        expect(text, hasSuffix: "\r\n\r\n10\r\nhello, stream 16\r\n0\r\n\r\n")
     }
 
     @Test func stream_endsWithTheConnection_whenTheClientIsOld() {
@@ -88,7 +97,7 @@ struct ResponseWriterTests {
         expect(!writer.begin(Response(), into: &output))
         writer.writePiece(Array("hello".utf8), into: &output)
         writer.end(into: &output)
-        expect(String(decoding: output, as: UTF8.self).hasSuffix("\r\n\r\nhello"))
+        expect(String(decoding: output, as: UTF8.self), hasSuffix: "\r\n\r\nhello")
     }
 }
 

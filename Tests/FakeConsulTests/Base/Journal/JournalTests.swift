@@ -24,13 +24,22 @@ struct JournalTests {
         let world = try world()
         let response = world.send("GET", "/v1/kv/a?stale&token=secret-1&wait=5s")
         let entry = try require(entries(world).last)
-        expect(entry.number == 2 && entry.at == world.now && entry.agent == "node1")
-        expect(entry.client == "127.0.0.1:50000" && entry.method == "GET" && entry.path == "/v1/kv/a")
+        expectEqual(entry.number, 2)
+        expectEqual(entry.at, world.now)
+        expectEqual(entry.agent, "node1")
+        expectEqual(entry.client, "127.0.0.1:50000")
+        expectEqual(entry.method, "GET")
+        expectEqual(entry.path, "/v1/kv/a")
         expectEqual(entry.query, "stale&token=<hidden>&wait=5s")
-        expect(entry.options.consistency == "stale" && entry.options.wait == "5s" && entry.options.index == nil)
-        expect(entry.status == 200 && entry.bytes == response.body.count && entry.took == .zero)
+        expectEqual(entry.options.consistency, "stale")
+        expectEqual(entry.options.wait, "5s")
+        expectNil(entry.options.index)
+        expectEqual(entry.status, 200)
+        expectEqual(entry.bytes, response.body.count)
+        expectEqual(entry.took, .zero)
         expectEqual(entry.indexGot.map(String.init), response.headers[.consulIndex])
-        expect(entry.token == TokenMark("secret-1").text && entry.token != TokenMark("secret-2").text)
+        expectEqual(entry.token, TokenMark("secret-1").text)
+        expectNotEqual(entry.token, TokenMark("secret-2").text)
         var json = JSONWriter()
         entry.write(to: &json)
         expect(!String(decoding: json.bytes, as: UTF8.self).contains("secret"))
@@ -68,14 +77,17 @@ struct JournalTests {
         world.hangUp(gone)
         func entry(_ why: String) throws -> JournalEntry {
             let found = entries(world, JournalMatch(RequestMatch(query: [.equal("why", why)])))
-            expect(found.count == 1 && found.first?.wake.rawValue == why)
+            expectEqual(found.count, 1)
+            expectEqual(found.first?.wake.rawValue, why)
             return try require(found.first)
         }
         try expectEqual(entry("key").blockedFor, .seconds(2))
-        try expect(entry("key").options.index == index && entry("key").indexGot == index + 1)
-        try expect(entry("index").blockedFor == nil)
-        try expect(entry("timeout").blockedFor! >= .seconds(16))
-        try expect(entry("hang_up").status == nil && entry("hang_up").took == .seconds(3))
+        try expectEqual(entry("key").options.index, index)
+        try expectEqual(entry("key").indexGot, index + 1)
+        try expectNil(entry("index").blockedFor)
+        try expectAtLeast(entry("timeout").blockedFor!, .seconds(16))
+        try expectNil(entry("hang_up").status)
+        try expectEqual(entry("hang_up").took, .seconds(3))
     }
 
     @Test func heldRequest_isRecorded_withoutALeader() throws {
@@ -83,8 +95,10 @@ struct JournalTests {
         let id = world.submit("GET", "/v1/kv/a")
         let (response, _) = try require(world.answer(to: id, within: .seconds(30)))
         let entry = try require(entries(world).last)
-        expect(response.status == .internalServerError && entry.status == 500)
-        expect(entry.heldFor > .seconds(7) && entry.heldFor == entry.took)
+        expectEqual(response.status, .internalServerError)
+        expectEqual(entry.status, 500)
+        expectGreaterThan(entry.heldFor, .seconds(7))
+        expectEqual(entry.heldFor, entry.took)
     }
 
     @Test func rule_isRecorded() throws {
@@ -92,7 +106,9 @@ struct JournalTests {
         try world.add(WireRule("boom", RequestMatch(path: "/v1/kv/b"), .reset()))
         _ = world.submit("GET", "/v1/kv/b")
         let entry = try require(entries(world, JournalMatch(rule: "boom")).first)
-        expect(entry.status == nil && entry.rule == "boom" && entry.took == .zero)
+        expectNil(entry.status)
+        expectEqual(entry.rule, "boom")
+        expectEqual(entry.took, .zero)
         expect(entries(world, JournalMatch(rule: "other")).isEmpty)
     }
 
@@ -107,8 +123,13 @@ struct JournalTests {
         expectEqual(found.map(\.dnsStatus), ["NOERROR", "NXDOMAIN", "SERVFAIL"])
         expectEqual(found.map(\.why), ["", "", "SERVFAIL"])
         let first = try require(found.first)
-        expect(first.path == "consul.service.consul" && first.query == "type=SRV" && first.agent == "node1")
-        expect(first.status == nil && first.took == .zero && first.bytes > 0 && first.client == "127.0.0.1")
+        expectEqual(first.path, "consul.service.consul")
+        expectEqual(first.query, "type=SRV")
+        expectEqual(first.agent, "node1")
+        expectNil(first.status)
+        expectEqual(first.took, .zero)
+        expectGreaterThan(first.bytes, 0)
+        expectEqual(first.client, "127.0.0.1")
         expectEqual(entries(world, JournalMatch(dnsStatus: "NXDOMAIN")).map(\.number), [found[1].number])
         try world.produce(.dnsSilence)
         let packet = try require(DNSEncoder.encode(DNSSamples.question("web.service.consul"), compresses: false))
@@ -160,13 +181,15 @@ struct JournalTests {
         ]
         for (query, refusal) in refusals {
             let answer = world.text("GET", "/sim/v1/journal?" + query)
-            expect(answer.status == 400 && answer.text.hasPrefix(refusal), "\(answer)")
+            expectEqual(answer.status, 400, "\(answer)")
+            expect(answer.text, hasPrefix: refusal, "\(answer)")
         }
         for query in ["path=web.service.consul", "method=dns&path=web.*", "path=*", "client=127.0.0.1", "client=::1"] {
             expectEqual(world.text("GET", "/sim/v1/journal?" + query).status, 200, query)
         }
         let verdict = verify(world, RequestMatch(agent: "nope"), .exactly(0))
-        expect(!verdict.holds && verdict.reason.contains("there is no agent"))
+        expect(!verdict.holds)
+        expect(verdict.reason, contains: "there is no agent")
     }
 
     // MARK: Verifying
@@ -175,10 +198,14 @@ struct JournalTests {
         let world = try world()
         for _ in 0..<3 { _ = world.send("GET", "/v1/kv/a") }
         let reads = RequestMatch(method: "GET", path: "/v1/kv/*")
-        expect(verify(world, reads, .atLeast(3)).holds && !verify(world, reads, .atLeast(4)).holds)
-        expect(verify(world, reads, .atMost(3)).holds && verify(world, reads, .exactly(3)).holds)
+        expect(verify(world, reads, .atLeast(3)).holds)
+        expect(!verify(world, reads, .atLeast(4)).holds)
+        expect(verify(world, reads, .atMost(3)).holds)
+        expect(verify(world, reads, .exactly(3)).holds)
         let verdict = verify(world, reads, .atMost(1))
-        expect(!verdict.holds && verdict.count == 3 && verdict.breaking.map(\.number) == [3, 4])
+        expect(!verdict.holds)
+        expectEqual(verdict.count, 3)
+        expectEqual(verdict.breaking.map(\.number), [3, 4])
         expectEqual(verdict.reason, "3 requests, expected at most 1")
     }
 
@@ -268,7 +295,9 @@ struct JournalTests {
         }
         let groups = world.world.journalReader.summary(.all)
         let missing = try require(groups.first { $0.path == "/v1/kv/orders/*" })
-        expect(missing.status == "404" && missing.count == 3 && missing.client == "127.0.0.1")
+        expectEqual(missing.status, "404")
+        expectEqual(missing.count, 3)
+        expectEqual(missing.client, "127.0.0.1")
         expectEqual(missing.pauses, .init(shortest: .seconds(1), median: .seconds(2), longest: .seconds(2)))
         expectEqual(missing.perMinute, 40)
         // The second query follows the answer at once, not after the wait.

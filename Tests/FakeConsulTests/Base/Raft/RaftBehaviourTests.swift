@@ -37,8 +37,8 @@ struct RaftBehaviourTests {
             times.append(wait(simulation) { simulation.servers.allSatisfy { $0.node?.leader != nil } })
         }
         times.sort()
-        expect(times[0] >= .seconds(1))
-        expect(times[times.count / 2] < .milliseconds(1_600), "\(times)")
+        expectAtLeast(times[0], .seconds(1))
+        expectLessThan(times[times.count / 2], .milliseconds(1_600), "\(times)")
     }
 
     /// Measured: the first survivor notices after 1.03/1.36/2.01 s, a new leader stands after 2.17/2.88/3.85 s.
@@ -61,9 +61,11 @@ struct RaftBehaviourTests {
         noticed.sort()
         replaced.sort()
         let middle = replaced.count / 2
-        expect(noticed[0] >= .milliseconds(800), "\(noticed)")
-        expect(noticed[middle] > .milliseconds(1_100) && noticed[middle] < .milliseconds(1_700), "\(noticed)")
-        expect(replaced[middle] > .milliseconds(2_200) && replaced[middle] < .milliseconds(3_500), "\(replaced)")
+        expectAtLeast(noticed[0], .milliseconds(800), "\(noticed)")
+        expectGreaterThan(noticed[middle], .milliseconds(1_100), "\(noticed)")
+        expectLessThan(noticed[middle], .milliseconds(1_700), "\(noticed)")
+        expectGreaterThan(replaced[middle], .milliseconds(2_200), "\(replaced)")
+        expectLessThan(replaced[middle], .milliseconds(3_500), "\(replaced)")
     }
 
     /// Measured: 0.51 to 0.57 s.
@@ -73,7 +75,8 @@ struct RaftBehaviourTests {
             guard let leader = leader(of: simulation) else { continue }
             for number in 0..<3 where number != leader { simulation.crash(number) }
             let time = wait(simulation) { simulation.servers[leader].node?.isLeader == false }
-            expect(time >= .milliseconds(300) && time <= .milliseconds(600), "seed \(seed): \(time)")
+            expectAtLeast(time, .milliseconds(300), "seed \(seed): \(time)")
+            expectAtMost(time, .milliseconds(600), "seed \(seed): \(time)")
         }
     }
 
@@ -93,9 +96,10 @@ struct RaftBehaviourTests {
         let partition = LinkSet.isolating(MachineID(follower), from: (0..<3).map { MachineID($0) })
         simulation.change { simulation.links.cut(partition) }
         simulation.run(for: .seconds(20))
-        expect(simulation.servers[follower].node!.term > term + 3)
+        expectGreaterThan(simulation.servers[follower].node!.term, term + 3)
         simulation.change { simulation.links.heal(partition) }
-        expect(wait(simulation) { simulation.hasConverged && simulation.servers[0].node!.term > term } < .seconds(8))
+        expectLessThan(
+            wait(simulation) { simulation.hasConverged && simulation.servers[0].node!.term > term }, .seconds(8))
     }
 
     @Test func isolatedFollower_leavesTheLeader_withPreVotes() {
@@ -107,7 +111,8 @@ struct RaftBehaviourTests {
             simulation.run(for: .seconds(20))
             simulation.change { simulation.links.heal(partition) }
             simulation.run(for: .seconds(20))
-            expect(simulation.hasConverged && simulation.servers.allSatisfy { $0.node?.term == term }, "seed \(seed)")
+            expect(simulation.hasConverged, "seed \(seed)")
+            expect(simulation.servers.allSatisfy { $0.node?.term == term }, "seed \(seed)")
             expectEqual(self.leader(of: simulation), leader)
         }
     }
@@ -117,7 +122,7 @@ struct RaftBehaviourTests {
         let old = leader(of: simulation)!
         simulation.act(old) { node in try? node.transferLeadership() }
         let time = wait(simulation) { leader(of: simulation) != old && simulation.hasConverged }
-        expect(time < .milliseconds(150), "\(time)")
+        expectLessThan(time, .milliseconds(150), "\(time)")
     }
 
     @Test func dayOfAHealthyCluster_costsNothing() {

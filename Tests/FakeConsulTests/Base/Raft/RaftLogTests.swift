@@ -25,8 +25,8 @@ struct RaftLogTests {
         expectEqual(log.lastIndex, 0)
         expectEqual(log.lastTerm, 0)
         expectEqual(log.term(at: 0), 0)
-        expect(log.term(at: 1) == nil)
-        expect(log[1] == nil)
+        expectNil(log.term(at: 1))
+        expectNil(log[1])
     }
 
     @Test func lastIndexByATime_countsWhatWasAppendedUntilThen() {
@@ -53,7 +53,7 @@ struct RaftLogTests {
         log.compact(to: mark(3, term: 2), trailing: 0)
         expectEqual(log.firstIndex, 4)
         expectEqual(log.term(at: 3), 2)
-        expect(log.term(at: 2) == nil)
+        expectNil(log.term(at: 2))
         expectEqual(log[4...4].count, 1)
         log.compact(to: mark(4, term: 2), trailing: 0)
         expectEqual(log.lastIndex, 4)

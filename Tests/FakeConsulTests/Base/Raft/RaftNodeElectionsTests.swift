@@ -36,7 +36,7 @@ struct RaftNodeElectionsTests {
         bench.fire(.heartbeatTimeout)
         expectEqual(bench.summary(of: "leader"), ["leader -"])
         expectEqual(bench.node.role, .candidate)
-        expect(bench.now - Instant(nanoseconds: 0) < .seconds(4))
+        expectLessThan(bench.now - Instant(nanoseconds: 0), .seconds(4))
     }
 
     @Test func heartbeatTimer_isNotSetAnewByContact() {
@@ -61,7 +61,7 @@ struct RaftNodeElectionsTests {
         bench.fire(.heartbeatTimeout)
         bench.fire(.heartbeatTimeout)
         expectEqual(bench.node.role, .follower)
-        expect(bench.node.leader == nil)
+        expectNil(bench.node.leader)
     }
 
     @Test func follower_doesNotStand_whenItKnowsNoCluster() {
@@ -90,7 +90,8 @@ struct RaftNodeElectionsTests {
         bench.fire(.heartbeatTimeout)
         let stood = bench.now
         bench.fire(.electionTimeout)
-        expect(bench.now - stood >= .seconds(1) && bench.now - stood < .seconds(2))
+        expectAtLeast(bench.now - stood, .seconds(1))
+        expectLessThan(bench.now - stood, .seconds(2))
         expectEqual(bench.summary(of: "became"), ["became candidate 3"])
     }
 
@@ -199,7 +200,8 @@ struct RaftNodeElectionsTests {
         var bench = preVoter()
         bench.receive(.requestVote(preVote), from: NodeBench.s3)
         expectEqual(bench.voteReply, VoteReply(term: 9, isGranted: true, isPreVote: true))
-        expect(bench.node.term == 1 && bench.node.votedFor == nil)
+        expectEqual(bench.node.term, 1)
+        expectNil(bench.node.votedFor)
         bench.heartbeat()
         bench.receive(.requestVote(preVote), from: NodeBench.s3)
         expectEqual(bench.voteReply?.isGranted, false)

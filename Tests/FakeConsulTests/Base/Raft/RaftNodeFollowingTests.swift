@@ -60,7 +60,7 @@ struct RaftNodeFollowingTests {
         expectEqual(bench.appendReply?.index, 5)
         expectEqual(bench.appendReply?.lastIndex, 1)
         expectEqual(bench.node.leader, NodeBench.s2)
-        expect(bench.node.lastContact == nil)
+        expectNil(bench.node.lastContact)
         bench.append(["x"], after: 1, of: 2)
         expectEqual(bench.appendReply?.isAccepted, false)
     }

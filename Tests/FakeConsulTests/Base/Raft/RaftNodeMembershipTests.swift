@@ -16,7 +16,7 @@ struct RaftNodeMembershipTests {
 
     @Test func newVoter_countsAtOnce() {
         var bench = NodeBench.leader()
-        expect(change(&bench, .addVoter(s4, address: "10.0.0.4:8300")) == nil)
+        expectNil(change(&bench, .addVoter(s4, address: "10.0.0.4:8300")))
         expectEqual(bench.summary(of: "send"), ["send entries s2", "send entries s3", "send entries s4"])
         expectEqual(bench.node.membership.latest.quorum, 3)
         bench.acknowledge(from: NodeBench.s2)
@@ -31,7 +31,7 @@ struct RaftNodeMembershipTests {
         _ = change(&bench, .addNonvoter(s4, address: "10.0.0.4:8300"))
         expectEqual(change(&bench, .remove(s4)), .membershipChangeInProgress)
         bench.acknowledge(from: NodeBench.s2)
-        expect(change(&bench, .remove(s4)) == nil)
+        expectNil(change(&bench, .remove(s4)))
     }
 
     @Test func change_waitsForAnEntryOfTheOwnTerm() {
@@ -69,12 +69,12 @@ struct RaftNodeMembershipTests {
 
     @Test func loneServer_takesNewMembers() {
         var bench = NodeBench.leader(of: 1)
-        expect(change(&bench, .addVoter(NodeBench.s2, address: "10.0.0.2:8300")) == nil)
+        expectNil(change(&bench, .addVoter(NodeBench.s2, address: "10.0.0.2:8300")))
         expectEqual(bench.node.commitIndex, 2)
         expectEqual(bench.summary(of: "set leaderLease").count, 1)
         bench.acknowledge(from: NodeBench.s2)
         expectEqual(bench.node.commitIndex, 3)
-        expect(change(&bench, .remove(NodeBench.s2)) == nil)
+        expectNil(change(&bench, .remove(NodeBench.s2)))
         expectEqual(bench.node.commitIndex, 4)
         bench.give { node in _ = try? node.propose("x") }
         expectEqual(bench.summary, ["persist 5...5", "apply 5...5"])

@@ -51,12 +51,13 @@ struct RaftNodeReplicationTests {
         expectEqual(bench.node.commitIndex, 2)
         expect(bench.appends.isEmpty)
         bench.fire(.replication(to: NodeBench.s2))
-        expect(bench.now - sent >= .milliseconds(50) && bench.now - sent < .milliseconds(100))
+        expectAtLeast(bench.now - sent, .milliseconds(50))
+        expectLessThan(bench.now - sent, .milliseconds(100))
         expectEqual(bench.appends.map(\.commitIndex), [2])
         bench.acknowledge(from: NodeBench.s2)
         bench.fire(.replication(to: NodeBench.s2))
         expect(bench.appends.isEmpty)
-        expect(bench.node.deadlines[.replication(to: NodeBench.s2)] == nil)
+        expectNil(bench.node.deadlines[.replication(to: NodeBench.s2)])
     }
 
     @Test func heartbeats_comeEveryTenthOfTheTimeout() {
@@ -65,9 +66,9 @@ struct RaftNodeReplicationTests {
             let before = bench.now
             bench.fire(.heartbeat(to: NodeBench.s2))
             expectEqual(bench.summary, ["send heartbeat s2", "set heartbeat s2"])
-            expect(bench.now - before < .milliseconds(200))
+            expectLessThan(bench.now - before, .milliseconds(200))
         }
-        expect(bench.node.deadlines[.heartbeat(to: NodeBench.s2)]! - bench.now >= .milliseconds(100))
+        expectAtLeast(bench.node.deadlines[.heartbeat(to: NodeBench.s2)]! - bench.now, .milliseconds(100))
     }
 
     @Test func refusedHeartbeats_slowDown() {
@@ -78,7 +79,8 @@ struct RaftNodeReplicationTests {
             bench.give { node in node.sendFailed(.appendEntries(heartbeat), to: NodeBench.s2, reason: "") }
         }
         let wait = bench.node.deadlines[.heartbeat(to: NodeBench.s2)]! - bench.now
-        expect(wait >= .milliseconds(600) && wait < .milliseconds(700))
+        expectAtLeast(wait, .milliseconds(600))
+        expectLessThan(wait, .milliseconds(700))
     }
 
     @Test func refusedEntries_areSentAgainLater() {

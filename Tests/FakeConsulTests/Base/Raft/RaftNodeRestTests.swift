@@ -24,7 +24,7 @@ struct RaftNodeRestTests {
         bench.fire(.replication(to: NodeBench.s2))
         bench.fire(.replication(to: NodeBench.s3))
         expect(bench.summary.isEmpty)
-        expect(bench.node.deadlines[.replication(to: NodeBench.s2)] == nil)
+        expectNil(bench.node.deadlines[.replication(to: NodeBench.s2)])
     }
 
     @Test func leader_keepsItsLease_untilAQuorumRests() {
@@ -32,7 +32,7 @@ struct RaftNodeRestTests {
         rest(&bench, with: NodeBench.s2)
         expect(bench.node.deadlines[.leaderLease] != nil)
         rest(&bench, with: NodeBench.s3)
-        expect(bench.node.deadlines[.leaderLease] == nil)
+        expectNil(bench.node.deadlines[.leaderLease])
     }
 
     @Test func leader_replicatesWithoutWaking() {
@@ -69,7 +69,8 @@ struct RaftNodeRestTests {
         expectEqual(bench.summary, ["cancel heartbeatTimeout"])
         bench.advance(by: .seconds(1_000))
         let silence = bench.node.silence(at: bench.now + .milliseconds(30))!
-        expect(silence >= .zero && silence < .milliseconds(75))
+        expectAtLeast(silence, .zero)
+        expectLessThan(silence, .milliseconds(75))
     }
 
     @Test func follower_noticesADeadLeader_afterItWoke() {
@@ -81,7 +82,8 @@ struct RaftNodeRestTests {
             let died = bench.now
             bench.give { node in node.wake(with: NodeBench.s2) }
             while bench.node.role == .follower { bench.fire(.heartbeatTimeout) }
-            expect(bench.now - died > .milliseconds(900) && bench.now - died < .seconds(3))
+            expectGreaterThan(bench.now - died, .milliseconds(900))
+            expectLessThan(bench.now - died, .seconds(3))
         }
     }
 
@@ -96,7 +98,7 @@ struct RaftNodeRestTests {
         var bench = restingFollower()
         bench.receive(.timeoutNow(term: 2), from: NodeBench.s2)
         expectEqual(bench.summary(of: "end"), ["end rest s2"])
-        expect(bench.node.deadlines[.heartbeatTimeout] == nil)
+        expectNil(bench.node.deadlines[.heartbeatTimeout])
     }
 
     @Test func follower_ignoresRest_fromAnotherServer() {

@@ -35,8 +35,8 @@ struct RaftNodeTests {
                 "set heartbeatTimeout", "cancel heartbeatTimeout", "persist term 2 vote s1", "became candidate 2",
                 "became leader 2", "leader s1", "persist 2...2", "apply 1...2",
             ])
-        expect(bench.now >= Instant(nanoseconds: 0) + .seconds(1))
-        expect(bench.now < Instant(nanoseconds: 0) + .seconds(2))
+        expectAtLeast(bench.now, Instant(nanoseconds: 0) + .seconds(1))
+        expectLessThan(bench.now, Instant(nanoseconds: 0) + .seconds(2))
     }
 
     @Test func restart_restoresWhatIsDurable() {
@@ -50,7 +50,7 @@ struct RaftNodeTests {
         expectEqual(restarted.commitIndex, 0)
         expectEqual(restarted.membership.latest, NodeBench.configuration(3))
         expectEqual(restarted.role, .follower)
-        expect(restarted.silence(at: bench.now) == nil)
+        expectNil(restarted.silence(at: bench.now))
     }
 
     @Test func timer_isIgnored_whenItWasSetAnewOrCancelled() {

@@ -10,7 +10,8 @@ struct RaftNodeTimersTests {
         var node = NodeBench().node
         for _ in 0..<200 {
             let duration = node.spread(.seconds(1))
-            expect(duration >= .seconds(1) && duration < .seconds(2))
+            expectAtLeast(duration, .seconds(1))
+            expectLessThan(duration, .seconds(2))
         }
     }
 
@@ -20,7 +21,8 @@ struct RaftNodeTimersTests {
         var sum = Duration.zero
         for _ in 0..<4_000 { sum += node.residual(of: .seconds(1)) }
         let mean = sum / 4_000
-        expect(mean > .milliseconds(740) && mean < .milliseconds(815))
+        expectGreaterThan(mean, .milliseconds(740))
+        expectLessThan(mean, .milliseconds(815))
     }
 
     @Test func backoff_doublesFromTheThirdFailure() {

@@ -15,7 +15,7 @@ struct RaftNodeTransferTests {
 
     @Test func target_isAskedToStand_whenItsLogIsComplete() {
         var bench = NodeBench.leader()
-        expect(transfer(&bench) == nil)
+        expectNil(transfer(&bench))
         expectEqual(bench.summary, ["set leadershipTransfer", "send timeoutNow s2"])
         bench.receive(.timeoutNowReply(term: 2), from: NodeBench.s2)
         expectEqual(bench.summary, ["cancel leadershipTransfer", "transferred: ok"])
@@ -24,7 +24,7 @@ struct RaftNodeTransferTests {
     @Test func target_isBroughtUpToDateFirst() {
         var bench = NodeBench.leader()
         bench.give { node in _ = try? node.propose("x") }
-        expect(transfer(&bench, to: NodeBench.s3) == nil)
+        expectNil(transfer(&bench, to: NodeBench.s3))
         expect(bench.summary(of: "send timeoutNow").isEmpty)
         bench.acknowledge(from: NodeBench.s3)
         expectEqual(bench.summary(of: "send timeoutNow"), ["send timeoutNow s3"])

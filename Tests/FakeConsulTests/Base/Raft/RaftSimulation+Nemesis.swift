@@ -138,7 +138,8 @@ extension RaftSimulation {
     func crash(_ number: Int) {
         let server = servers[number]
         guard let node = server.node else { return }
-        expect(node.term == server.disk.term && node.votedFor == server.disk.votedFor, "\(report)")
+        expectEqual(node.term, server.disk.term, "\(report)")
+        expectEqual(node.votedFor, server.disk.votedFor, "\(report)")
         expectEqual(node.log.lastIndex, server.disk.log.lastIndex, "\(report)")
         change { links[MachineID(number)] = .dead }
         for timer in server.timers.values { queue.cancel(timer) }

@@ -51,12 +51,12 @@ struct RaftSimulationTests {
             return simulation.trace.hash
         }
         expectEqual(hash(7), hash(7))
-        expect(hash(7) != hash(8))
+        expectNotEqual(hash(7), hash(8))
     }
 
     @Test func chaos_letsClientsGetThingsDone() {
         let simulation = RaftSimulation(servers: 3, seed: 1)
         _ = simulation.runToTheEnd(chaos: .seconds(15))
-        expect(simulation.acknowledged.count > 50)
+        expectGreaterThan(simulation.acknowledged.count, 50)
     }
 }

@@ -28,7 +28,7 @@ struct VersionsPageTests {
         if ProcessInfo.processInfo.environment["UPDATE_DOCUMENTS"] == "1" {
             try page.write(toFile: path, atomically: true, encoding: .utf8)
         }
-        expect(page.contains("The default is \(ConsulRelease.standard)."), "docs/versions.md names another default")
+        expect(page, contains: "The default is \(ConsulRelease.standard).", "docs/versions.md names another default")
         expectEqual(page, old, "docs/versions.md is old: UPDATE_DOCUMENTS=1 swift test --filter versionsPage")
     }
 }

@@ -25,7 +25,7 @@ struct EventQueueTests {
         var queue = EventQueue<Int>()
         queue.schedule(at: at(10), 1)
         queue.schedule(at: at(20), 2)
-        expect(queue.popNext(upTo: at(9)) == nil)
+        expectNil(queue.popNext(upTo: at(9)))
         expectEqual(drain(&queue, upTo: at(10)), [1])
         expectEqual(queue.next, at(20))
         expectEqual(queue.count, 1)

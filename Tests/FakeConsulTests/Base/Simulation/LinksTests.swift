@@ -26,7 +26,8 @@ struct LinksTests {
                 Issue.record("not delivered")
                 return
             }
-            expect(delay >= .milliseconds(5) && delay < .milliseconds(8))
+            expectAtLeast(delay, .milliseconds(5))
+            expectLessThan(delay, .milliseconds(8))
         }
         expectEqual(links.outcome(from: b, to: a, using: &random), .delivered(after: .microseconds(200)))
         links.undoChange(1)
@@ -39,7 +40,7 @@ struct LinksTests {
         let links = Links(usual: LinkQuality(latency: .zero, loss: Ratio(1, in: 4)))
         var lost = 0
         for _ in 0..<1_000 where links.outcome(from: a, to: b, using: &random) == .lost { lost += 1 }
-        expect((200...300).contains(lost))
+        expect(lost, isIn: 200...300)
         expect(!links.isFlawless(between: a, and: b))
     }
 
@@ -66,7 +67,7 @@ struct LinksTests {
         let links = Links()
         links.cut(.oneWay(from: [a], to: [b]))
         expectEqual(links.outcome(from: a, to: b, using: &random), .lost)
-        expect(links.outcome(from: b, to: a, using: &random) != .lost)
+        expectNotEqual(links.outcome(from: b, to: a, using: &random), .lost)
         expect(!links.isFlawless(between: a, and: b))
     }
 
@@ -77,11 +78,11 @@ struct LinksTests {
         links.cut(lonely)
         links.cut(split)
         links.heal(lonely)
-        expect(links.outcome(from: a, to: b, using: &random) != .lost)
+        expectNotEqual(links.outcome(from: a, to: b, using: &random), .lost)
         expectEqual(links.outcome(from: a, to: c, using: &random), .lost)
         links.heal(split)
         links.heal(split)
-        expect(links.outcome(from: a, to: c, using: &random) != .lost)
+        expectNotEqual(links.outcome(from: a, to: c, using: &random), .lost)
         links.cut(split)
         links.healAll()
         expect(links.isFlawless(between: a, and: c))

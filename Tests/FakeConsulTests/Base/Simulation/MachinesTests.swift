@@ -105,6 +105,7 @@ struct MachinesTests {
         machines.release(machine)
         expectEqual(machines.messageCount, 1)
         advance(to: 2)
-        expect(machines.messageCount == 0 && log.lines == ["message"])
+        expectEqual(machines.messageCount, 0)
+        expectEqual(log.lines, ["message"])
     }
 }

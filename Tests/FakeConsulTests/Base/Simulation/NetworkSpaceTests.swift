@@ -15,7 +15,7 @@ struct NetworkSpaceTests {
         let places = NetworkSpace.places(distances)
         for a in distances.indices {
             for b in distances.indices where a != b {
-                expect(abs(distance(places[a], places[b]) - distances[a][b]) < tolerance, "\(a) to \(b)")
+                expectLessThan(abs(distance(places[a], places[b]) - distances[a][b]), tolerance, "\(a) to \(b)")
             }
         }
     }

@@ -11,9 +11,9 @@ struct RatioTextTests {
         expectEqual(Ratio("1/3"), Ratio(1, in: 3))
         expectEqual(Ratio("1")?.number, 1)
         expectEqual(Ratio("1/4")?.number, 0.25)
-        expect(Ratio("1/3")?.number == nil)
+        expectNil(Ratio("1/3")?.number)
     }
 
     @Test(arguments: ["", "-0.1", "1.1", "nan", "inf", "1/0", "2/1", "1/2/3", "x", "1/", "99999999999999999999/1"])
-    func nonsense_isRefused(_ text: String) { expect(Ratio(text) == nil) }
+    func nonsense_isRefused(_ text: String) { expectNil(Ratio(text)) }
 }

@@ -13,8 +13,8 @@ struct SeededRandomTests {
 
     @Test func stream_isFixedBySeedAndName() {
         expectEqual(draws(SeededRandom(seed: 1, name: "a")), draws(SeededRandom(seed: 1, name: "a")))
-        expect(draws(SeededRandom(seed: 1, name: "a")) != draws(SeededRandom(seed: 2, name: "a")))
-        expect(draws(SeededRandom(seed: 1, name: "a")) != draws(SeededRandom(seed: 1, name: "b")))
+        expectNotEqual(draws(SeededRandom(seed: 1, name: "a")), draws(SeededRandom(seed: 2, name: "a")))
+        expectNotEqual(draws(SeededRandom(seed: 1, name: "a")), draws(SeededRandom(seed: 1, name: "b")))
     }
 
     /// A golden: changing the generator changes every recorded run.
@@ -28,8 +28,8 @@ struct SeededRandomTests {
         let before = draws(random.fork("elections"))
         _ = random.next()
         expectEqual(draws(random.fork("elections")), before)
-        expect(draws(random.fork("links")) != before)
-        expect(draws(random.fork("elections").fork("links")) != draws(random.fork("links")))
+        expectNotEqual(draws(random.fork("links")), before)
+        expectNotEqual(draws(random.fork("elections").fork("links")), draws(random.fork("links")))
     }
 
     @Test func fork_doesNotAdvanceTheParent() {
@@ -44,14 +44,15 @@ struct SeededRandomTests {
         for _ in 0..<7_000 { counts[Int(random.below(7))] += 1 }
         expect(counts.allSatisfy { (850...1150).contains($0) }, "\(counts)")
         expectEqual(random.below(1), 0)
-        expect(random.below(.max) < .max)
+        expectLessThan(random.below(.max), .max)
     }
 
     @Test func duration_staysInItsRange() {
         var random = SeededRandom(seed: 4)
         for _ in 0..<1_000 {
             let duration = random.duration(in: .seconds(1)..<(.seconds(2)))
-            expect(duration >= .seconds(1) && duration < .seconds(2))
+            expectAtLeast(duration, .seconds(1))
+            expectLessThan(duration, .seconds(2))
         }
         expectEqual(random.duration(in: .seconds(1)..<(.seconds(1))), .seconds(1))
         expectEqual(random.duration(upTo: .zero), .zero)
@@ -61,7 +62,7 @@ struct SeededRandomTests {
         var random = SeededRandom(seed: 5)
         var hits = 0
         for _ in 0..<10_000 where random.chance(Ratio(1, in: 50)) { hits += 1 }
-        expect((150...250).contains(hits))
+        expect(hits, isIn: 150...250)
         expectEqual(random.chance(.always), true)
         expectEqual(random.chance(.never), false)
     }
@@ -70,13 +71,13 @@ struct SeededRandomTests {
         var random = SeededRandom(seed: 6)
         var elements = Array(0..<20)
         random.shuffle(&elements)
-        expect(elements != Array(0..<20))
+        expectNotEqual(elements, Array(0..<20))
         expectEqual(elements.sorted(), Array(0..<20))
     }
 
     @Test func pick_isNil_whenThereIsNothing() {
         var random = SeededRandom(seed: 6)
-        expect(random.pick(from: [Int]()) == nil)
+        expectNil(random.pick(from: [Int]()))
         expectEqual(random.pick(from: [9]), 9)
     }
 
@@ -85,7 +86,7 @@ struct SeededRandomTests {
         let uuid = random.uuid()
         expectEqual(uuid.split(separator: "-").map(\.utf8.count), [8, 4, 4, 4, 12])
         expect(uuid.utf8.allSatisfy { "0123456789abcdef-".utf8.contains($0) })
-        expect(random.uuid() != uuid)
+        expectNotEqual(random.uuid(), uuid)
     }
 
     @Test func bytes_haveTheirCount() {

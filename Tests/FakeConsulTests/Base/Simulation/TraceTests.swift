@@ -47,6 +47,6 @@ struct TraceTests {
         for term: UInt64 in [2, 1] {
             trace.record(Elected(server: "s1", term: term), at: start + .nanoseconds(Int64(term)))
         }
-        expect(trace.hash != self.trace(keeping: 0, terms: 1...2).hash)
+        expectNotEqual(trace.hash, self.trace(keeping: 0, terms: 1...2).hash)
     }
 }

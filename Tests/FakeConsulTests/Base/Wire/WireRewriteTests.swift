@@ -42,7 +42,9 @@ struct WireRewriteTests {
         ("/v1/kv/?keys", 200, "[]"),
     ]) func emptyList_ofKeys_isConsulsAnswerForNone(target: String, status: Int, body: String) {
         let empty = applied(.emptyList, to: response("[1]"), for: target)
-        expect(empty.status.code == status && empty.text == body && empty.headers[.consulIndex] == "40")
+        expectEqual(empty.status.code, status)
+        expectEqual(empty.text, body)
+        expectEqual(empty.headers[.consulIndex], "40")
         expectEqual(empty.headers[.contentType], status == 404 ? nil : "application/json")
     }
 
@@ -52,12 +54,12 @@ struct WireRewriteTests {
         let blocking = applied(.indexBack(by: 5), to: response("[]"), for: "/v1/kv/a?index=20")
         expectEqual(blocking.headers[.consulIndex], "15")
         expectEqual(applied(.indexBack(by: 500), to: response("[]")).headers[.consulIndex], "1")
-        expect(applied(.indexBack(by: 5), to: response("[]", index: nil)).headers[.consulIndex] == nil)
+        expectNil(applied(.indexBack(by: 5), to: response("[]", index: nil)).headers[.consulIndex])
         expectEqual(applied(.indexZero, to: response("[]")).headers[.consulIndex], "0")
     }
 
     @Test func headers_areSetAndDropped() {
-        expect(applied(.dropHeaders(["x-consul-index"]), to: response("[]")).headers[.consulIndex] == nil)
+        expectNil(applied(.dropHeaders(["x-consul-index"]), to: response("[]")).headers[.consulIndex])
         let set = applied(.setHeaders([WireField("X-Consul-Lastcontact", "99")]), to: response("[]"))
         expectEqual(set.headers[.consulLastContact], "99")
     }
@@ -78,6 +80,6 @@ struct WireRewriteTests {
         compressed.headers.add(.contentEncoding, "gzip")
         let empty = applied(.emptyList, to: compressed)
         expectEqual(empty.text, "[]")
-        expect(empty.headers[.contentEncoding] == nil)
+        expectNil(empty.headers[.contentEncoding])
     }
 }

@@ -34,8 +34,9 @@ struct WorldWireTests {
         world.advance(by: .seconds(10))
         world.remove(rule: rule)
         let (response, at) = try require(world.answer(to: id, within: .seconds(30)))
-        expect(response.status == .ok && response.text != "[]\n")
-        expect(at - start <= .seconds(17), "after \(at - start)")
+        expectEqual(response.status, .ok)
+        expectNotEqual(response.text, "[]\n")
+        expectAtMost(at - start, .seconds(17), "after \(at - start)")
     }
 
     @Test func drip_sendsTheBodyPieceByPiece() throws {
@@ -45,7 +46,8 @@ struct WorldWireTests {
         let id = world.submit("GET", "/v1/kv/a?raw")
         let (response, at) = try require(world.answer(to: id, within: .seconds(5)))
         expectEqual(world.pieces[id], ["on", "e"])
-        expect(response.text == "one" && response.headers[.contentLength] == "3")
+        expectEqual(response.text, "one")
+        expectEqual(response.headers[.contentLength], "3")
         expectEqual(at, start + .seconds(1))
     }
 
@@ -55,7 +57,8 @@ struct WorldWireTests {
         try world.add(WireRule("all", .all, .answer(status: 500, body: "No cluster leader")))
         expectEqual(world.send("PUT", "/v1/kv/b").status, .serviceUnavailable)
         let refused = world.send("GET", "/v1/kv/b")
-        expect(refused.status == .internalServerError && refused.text == "No cluster leader")
+        expectEqual(refused.status, .internalServerError)
+        expectEqual(refused.text, "No cluster leader")
         expectEqual(refused.headers[.vary], "Accept-Encoding")
         expectEqual(refused.headers[.consulDefaultACLPolicy], "allow")
         world.remove(rule: "all")
@@ -81,7 +84,7 @@ struct WorldWireTests {
         }
         let first = try statuses()
         try expectEqual(statuses(), first)
-        expect((30...70).contains(first.filter { $0 == 500 }.count))
+        expect(first.filter { $0 == 500 }.count, isIn: 30...70)
     }
 
     @Test func brokenWrite_isCarriedOut_onlyIfTheRuleAllowsIt() throws {
@@ -100,7 +103,7 @@ struct WorldWireTests {
         let rule = try world.add(WireRule("", .all, .hang))
         let id = world.submit("GET", "/v1/kv/a")
         world.advance(by: .seconds(3600))
-        expect(world.hangUps[id] == nil)
+        expectNil(world.hangUps[id])
         world.remove(rule: rule)
         expectEqual(world.hangUps[id], .reset)
         expect(world.world.wire.isIdle)
@@ -147,7 +150,8 @@ struct WorldWireTests {
         let start = world.now
         let id = world.submit("GET", "/v1/kv/a?index=\(index)&wait=5m&raw")
         let (response, at) = try require(world.answer(to: id, within: .seconds(1)))
-        expect(response.text == "one" && response.headers[.consulIndex] == String(index))
+        expectEqual(response.text, "one")
+        expectEqual(response.headers[.consulIndex], String(index))
         expectEqual(at, start + .milliseconds(1))
         expect(world.world.cluster.parked.isEmpty)
     }
@@ -170,7 +174,8 @@ struct WorldWireTests {
         let start = world.now
         let id = world.submit("GET", "/v1/kv/a?index=\(index)", headers: [("X-Consul-Token", "t1")])
         let (response, at) = try require(world.answer(to: id, within: .seconds(5)))
-        expect(response.status.code == status && response.text == body)
+        expectEqual(response.status.code, status)
+        expectEqual(response.text, body)
         expectEqual(at, start + .seconds(3))
         expectEqual(world.send("GET", "/v1/kv/a", headers: [("X-Consul-Token", "t1")]).status, .ok)
     }
@@ -205,11 +210,12 @@ struct WorldWireTests {
         world.advance(by: .seconds(7))
         world.remove(rule: rule)
         let (answer, at) = try require(world.answers[ids[0]])
-        expect(answer?.status.code ?? 0 == status, "\(answer as Any)")
+        expectEqual(answer?.status.code ?? 0, status, "\(answer as Any)")
         expect(answer.map(\.text)?.hasPrefix(body) ?? body.isEmpty, "\(answer as Any)")
         expectEqual(at, start + .seconds(seconds))
         expectEqual(world.answers[ids[1]]?.response?.text, "two")
-        expect(world.world.wire.isIdle && world.world.wire.waiting.isEmpty)
+        expect(world.world.wire.isIdle)
+        expect(world.world.wire.waiting.isEmpty)
     }
 
     @Test func queryThatOutlivesItsRule_isAnsweredNormally() throws {
@@ -221,7 +227,9 @@ struct WorldWireTests {
             expect(world.isWaiting(id))
             world.remove(rule: rule)
             let (answer, _) = try require(world.answer(to: id, within: .seconds(70)))
-            expect(answer.status == .ok && answer.text.contains("LockIndex") && answer.text.hasSuffix("]"))
+            expectEqual(answer.status, .ok)
+            expect(answer.text, contains: "LockIndex")
+            expect(answer.text, hasSuffix: "]")
         }
         expect(world.world.wire.waiting.isEmpty)
     }
@@ -235,7 +243,8 @@ struct WorldWireTests {
         let waits = ["?hang&index=\(index)", "?drip", "?raw", "?index=\(index)"]
         let ids = waits.map { world.submit("GET", "/v1/kv/a" + $0) }
         for id in ids { world.hangUp(id) }
-        expect(world.world.wire.cases.isEmpty && world.world.cluster.parked.isEmpty)
+        expect(world.world.wire.cases.isEmpty)
+        expect(world.world.cluster.parked.isEmpty)
         expect(world.world.wire.waiting.isEmpty)
         world.advance(by: .seconds(1000))
         expect(ids.allSatisfy(world.isWaiting))

@@ -31,7 +31,7 @@ struct AliasTargetTests {
     @Test func aliasOfACriticalNode_passes_onceTheNodeIsDeregistered() throws {
         world.write("/v1/catalog/register", #"{"Node":"n","Address":"10.0.0.2","Check":{"Name":"x"}}"#)
         registerAlias(#""AliasNode":"n""#)
-        expect(try state(after: 2).hasPrefix("critical"))
+        try expect(state(after: 2), hasPrefix: "critical")
         world.write("/v1/catalog/deregister", #"{"Node":"n"}"#)
         expectEqual(try state(after: 2), "passing: No checks found.")
     }
@@ -41,7 +41,7 @@ struct AliasTargetTests {
         registerAlias(#""AliasNode":"n","AliasService":"db""#)
         expectEqual(try state(after: 70), "critical: Service db could not be found on node n")
         world.write("/v1/catalog/register", #"{"Node":"n","Address":"10.0.0.2","Service":{"Service":"db"}}"#)
-        expect(try state(after: 2).hasPrefix("critical"))
+        try expect(state(after: 2), hasPrefix: "critical")
         expectEqual(try state(after: 65), "passing: No checks found.")
     }
 

@@ -28,9 +28,9 @@ struct CheckProbeTests {
     }
 
     @Test func ttlAliasAndDockerChecks_haveNoProbe() throws {
-        try expect(Self.request(#"{"TTL":"1s"}"#) == nil)
-        try expect(Self.request(#"{"AliasService":"x"}"#) == nil)
-        try expect(Self.request(#"{"Args":["x"],"DockerContainerID":"d","Interval":"1s"}"#) == nil)
+        try expectNil(Self.request(#"{"TTL":"1s"}"#))
+        try expectNil(Self.request(#"{"AliasService":"x"}"#))
+        try expectNil(Self.request(#"{"Args":["x"],"DockerContainerID":"d","Interval":"1s"}"#))
     }
 
     @Test func probes_areFoundByTheirCheckAndByTheirNumber() {
@@ -40,11 +40,11 @@ struct CheckProbeTests {
         let found = probes.end(first)
         expectEqual(found, purpose)
         let second = probes.begin(for: purpose)
-        expect(second != first)
+        expectNotEqual(second, first)
         let cancelled = probes.cancel(for: purpose)
         expectEqual(cancelled, second)
         let late = probes.end(second)
-        expect(late == nil)
+        expectNil(late)
         expectEqual(probes.count, 0)
     }
 }

@@ -132,7 +132,7 @@ struct LocalAgentChecksTests {
         harness.advance(by: .seconds(59))
         expect(harness.agent.state.service("web") != nil)
         harness.advance(by: .seconds(32))
-        expect(harness.agent.state.service("web") == nil)
+        expectNil(harness.agent.state.service("web"))
         expectEqual(harness.writes.last?.target, .removedService("web"))
     }
 

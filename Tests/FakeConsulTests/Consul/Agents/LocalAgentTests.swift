@@ -25,7 +25,7 @@ struct LocalAgentTests {
         expectEqual(harness.writes.map(\.target), [.node, .service("web"), .check("mem")])
         expectEqual(harness.writes[1].checks.map(\.id), ["service:web"])
         expect(harness.writes[1].skipsNodeUpdate)
-        expect(harness.logged.contains("Synced service"))
+        expect(harness.logged, contains: "Synced service")
     }
 
     @Test func removedService_isDeregisteredOnce_withItsChecks() throws {
@@ -33,7 +33,8 @@ struct LocalAgentTests {
         try harness.request { try $0.add(try Self.registration("web", #"{"TTL":"1h"}"#), at: $1) }
         harness.request { agent, _ in agent.remove(service: "web") }
         expectEqual(harness.writes.last?.target, .removedService("web"))
-        expect(harness.agent.state.services.isEmpty && harness.agent.state.checks.isEmpty)
+        expect(harness.agent.state.services.isEmpty)
+        expect(harness.agent.state.checks.isEmpty)
         expect(harness.agent.runners.isEmpty)
     }
 
@@ -43,7 +44,7 @@ struct LocalAgentTests {
         let ticket = try harness.request { try $0.add(try Self.registration("web"), at: $1) }
         expect(harness.agent.syncs.isDone(ticket))
         expectEqual(harness.agent.state.services["web"]?.isInSync, false)
-        expect(harness.logged.contains("Syncing service failed."))
+        expect(harness.logged, contains: "Syncing service failed.")
         harness.failure = nil
         harness.perform { $0.serverCameUp(at: $1) }
         harness.advance(by: .seconds(3))
@@ -97,7 +98,7 @@ struct LocalAgentTests {
         expectEqual(harness.status("b"), "critical")
         again.replacesExistingChecks = true
         try harness.request { try $0.add(again, at: $1) }
-        expect(harness.status("b") == nil)
+        expectNil(harness.status("b"))
     }
 
     @Test func serviceAddress_isTaggedByItsFamily() throws {

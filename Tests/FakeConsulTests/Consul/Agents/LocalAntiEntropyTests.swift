@@ -17,7 +17,8 @@ struct LocalAntiEntropyTests {
         let actions = antiEntropy.start()
         expect(actions.contains(.syncInFull))
         let delay = try require(Self.delay(actions, of: .fullSync))
-        expect(delay >= .seconds(60) && delay < .seconds(120))
+        expectAtLeast(delay, .seconds(60))
+        expectLessThan(delay, .seconds(120))
     }
 
     @Test mutating func changes_waitForTheFullSync_thenGoAtOnce() {
@@ -40,7 +41,8 @@ struct LocalAntiEntropyTests {
         _ = antiEntropy.start()
         let failed = antiEntropy.finished(inFull: true, successfully: false)
         let retry = try require(Self.delay(failed, of: .retry))
-        expect(retry >= .seconds(15) && retry < .seconds(30))
+        expectAtLeast(retry, .seconds(15))
+        expectLessThan(retry, .seconds(30))
         let actions7 = antiEntropy.changed()
         expect(actions7.isEmpty)
         let actions8 = antiEntropy.fired(.retry)
@@ -52,7 +54,7 @@ struct LocalAntiEntropyTests {
         _ = antiEntropy.finished(inFull: true, successfully: false)
         let cameUp = antiEntropy.serverCameUp()
         let wait = try require(Self.delay(cameUp, of: .serverUp))
-        expect(wait < .seconds(3))
+        expectLessThan(wait, .seconds(3))
         let actions9 = antiEntropy.fired(.retry)
         expect(actions9.isEmpty)
         let actions10 = antiEntropy.fired(.serverUp)

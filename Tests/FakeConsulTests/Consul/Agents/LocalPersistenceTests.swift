@@ -121,7 +121,8 @@ struct LocalPersistenceTests {
     @Test func reload_removesAPIRegistrations_withoutADataDirectory() throws {
         let harness = LocalHarness()
         try reload(harness) { try Self.register(&$0, at: $1) }
-        expect(harness.agent.state.allServices.isEmpty && harness.agent.state.allChecks.isEmpty)
+        expect(harness.agent.state.allServices.isEmpty)
+        expect(harness.agent.state.allChecks.isEmpty)
         expect(Self.files(harness.files).isEmpty)
     }
 

@@ -26,7 +26,7 @@ struct LocalStateTests {
         state.add(Self.service("web"), token: "t", isLocallyDefined: false, isSidecar: false)
         let wasThere = state.removeService("web")
         expect(wasThere)
-        expect(state.service("web") == nil)
+        expectNil(state.service("web"))
         expectEqual(state.services["web"]?.isDeleted, true)
         let isStillThere = state.removeService("web")
         expect(!isStillThere)
@@ -37,7 +37,7 @@ struct LocalStateTests {
             state.add(Self.check("c", service: "web"), token: "", isLocallyDefined: false),
             #"Check ID "c" refers to non-existent service ID "web""#)
         state.add(Self.service("web"), token: "", isLocallyDefined: false, isSidecar: false)
-        expect(state.add(Self.check("c", service: "web"), token: "", isLocallyDefined: false) == nil)
+        expectNil(state.add(Self.check("c", service: "web"), token: "", isLocallyDefined: false))
     }
 
     @Test mutating func check_thatMovesToAnotherService_belongsToThatOne() {
@@ -72,12 +72,12 @@ struct LocalStateTests {
 
     @Test mutating func criticalSince_isTheFirstMoment() {
         _ = state.add(Self.check("c", .critical), token: "", isLocallyDefined: false)
-        expect(state.checks["c"]?.criticalSince == nil)
+        expectNil(state.checks["c"]?.criticalSince)
         state.update(check: "c", status: .critical, output: "", at: now)
         state.update(check: "c", status: .critical, output: "again", at: now + .seconds(5))
         expectEqual(state.checks["c"]?.criticalSince, now)
         state.update(check: "c", status: .warning, output: "", at: now + .seconds(6))
-        expect(state.checks["c"]?.criticalSince == nil)
+        expectNil(state.checks["c"]?.criticalSince)
     }
 
     @Test mutating func repeatedRegistration_staysInSync() {

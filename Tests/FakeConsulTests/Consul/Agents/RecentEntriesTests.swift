@@ -12,6 +12,7 @@ struct RecentEntriesTests {
         for number in 0..<300 { recent.append(number) }
         expectEqual(recent.entries(), Array(44..<300))
         expectEqual(recent.entries(from: 298), [298, 299])
-        expect(recent.entries(from: 300).isEmpty && recent.count == 300)
+        expect(recent.entries(from: 300).isEmpty)
+        expectEqual(recent.count, 300)
     }
 }

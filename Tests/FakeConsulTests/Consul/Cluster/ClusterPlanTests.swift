@@ -12,10 +12,13 @@ struct ClusterPlanTests {
 
     @Test func loneAgent_isAsConfigured() throws {
         let plan = try require(plans(["-dev", "-node=me", "-sim-servers=1"]).first)
-        expect(plan.name == "me" && plan.identity.nodeName == "me" && plan.bootstrapsAlone)
+        expectEqual(plan.name, "me")
+        expectEqual(plan.identity.nodeName, "me")
+        expect(plan.bootstrapsAlone)
         expectEqual(plan.configuration.ports, AgentConfiguration.development.ports)
         let client = try require(plans(["-data-dir=/d", "-node=me"]).first)
-        expect(!client.identity.isServer && client.expectedServers == 0)
+        expect(!client.identity.isServer)
+        expectEqual(client.expectedServers, 0)
         expectEqual(client.configuration.identity.dataDirectory, "/d")
         // Asked for as a cluster of one, it leads.
         try expect(plans(["-data-dir=/d", "-sim-servers=1"])[0].bootstrapsAlone)
@@ -71,7 +74,7 @@ struct ClusterPlanTests {
         let five = try plans(["-dev", "-sim-servers=5", "-sim-clients=1"])
         expectEqual(three.map(\.identity.nodeID), five.prefix(3).map(\.identity.nodeID))
         expectEqual(Set(five.map(\.identity.nodeID)).count, 6)
-        try expect(plans(["-dev", "-sim-servers=3"], seed: 2)[0].identity.nodeID != three[0].identity.nodeID)
+        try expectNotEqual(plans(["-dev", "-sim-servers=3"], seed: 2)[0].identity.nodeID, three[0].identity.nodeID)
     }
 
     @Test func servers_waitForEachOther() throws {
@@ -98,6 +101,7 @@ struct ClusterPlanTests {
         expectEqual(plans.map(\.configuration.leave.onTerminate), [false, true])
         expectEqual(plans.map(\.configuration.leave.skipOnInterrupt), [true, false])
         expectEqual(plans.map(\.configuration.ports.grpcTLS), [8503, -1])
-        expect(!plans[1].configuration.server.bootstrap && plans[1].configuration.server.bootstrapExpect == 0)
+        expect(!plans[1].configuration.server.bootstrap)
+        expectEqual(plans[1].configuration.server.bootstrapExpect, 0)
     }
 }

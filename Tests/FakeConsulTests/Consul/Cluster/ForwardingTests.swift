@@ -36,7 +36,8 @@ struct ForwardingTests {
             refused.text,
             "rpc error getting client: failed to get conn: dial tcp \(own):0->"
                 + "\(leader.identity.serverAddress): connect: connection refused")
-        expect(refused.status == 500 && refused.after < .milliseconds(20))
+        expectEqual(refused.status, 500)
+        expectLessThan(refused.after, .milliseconds(20))
         _ = harness.advance(upTo: .seconds(10)) { follower.server?.raft.leader == nil }
         let held = try require(harness.send("PUT", "/v1/kv/k", "3", at: follower.name))
         expectEqual(held.text, "true")
@@ -51,10 +52,12 @@ struct ForwardingTests {
         expectEqual(harness.send("PUT", "/v1/kv/k", "1", at: leader.name)?.text, "true")
         for agent in harness.cluster.serverAgents where agent !== leader { harness.cluster.crash(agent) }
         harness.advance(by: .seconds(2))
-        expect(leader.server?.raft.leader == nil)
+        expectNil(leader.server?.raft.leader)
         let read = try require(harness.send("GET", "/v1/kv/k", at: leader.name))
-        expect(read.status == 500 && read.text == "No cluster leader")
-        expect(read.after > .seconds(7) && read.after < .seconds(19))
+        expectEqual(read.status, 500)
+        expectEqual(read.text, "No cluster leader")
+        expectGreaterThan(read.after, .seconds(7))
+        expectLessThan(read.after, .seconds(19))
         expectEqual(harness.send("GET", "/v1/kv/k?stale&raw", at: leader.name)?.text, "1")
         expectEqual(harness.send("GET", "/v1/kv/k?stale&raw", at: "c1")?.text, "1")
         expectEqual(harness.send("GET", "/v1/kv/k", at: "c1")?.text, "rpc error making call: No cluster leader")
@@ -68,9 +71,11 @@ struct ForwardingTests {
         harness.advance(by: .seconds(seconds))
         let registered = try require(
             harness.send("PUT", "/v1/agent/service/register", #"{"Name":"web"}"#, at: survivor.name))
-        expect(registered.status == 200 && registered.after > .seconds(7))
+        expectEqual(registered.status, 200)
+        expectGreaterThan(registered.after, .seconds(7))
         let read = try require(harness.send("GET", "/v1/agent/services", at: survivor.name))
-        expect(read.status == 200 && read.after > .seconds(7))
+        expectEqual(read.status, 200)
+        expectGreaterThan(read.after, .seconds(7))
     }
 
     /// A real agent responded 17 to 20 seconds after the registration began.
@@ -84,8 +89,9 @@ struct ForwardingTests {
         harness.advance(by: .seconds(1))
         let change = harness.submit("PUT", "/v1/agent/check/pass/service:w", at: "c1")
         expectEqual(harness.send("GET", target, at: "c1")?.status, 200)
-        expect((Duration.seconds(14)...Duration.seconds(28)).contains(harness.now - start), "\(harness.now - start)")
-        expect(harness["c1"].local.isHeld && harness.isWaiting(change))
+        expect(harness.now - start, isIn: Duration.seconds(14)...Duration.seconds(28), "\(harness.now - start)")
+        expect(harness["c1"].local.isHeld)
+        expect(harness.isWaiting(change))
     }
 
     @Test func frozenLeader_endsItsCallsByKeepAlive_andNewCallsSucceed() throws {
@@ -100,7 +106,8 @@ struct ForwardingTests {
         let start = harness.now
         let ended = try require(harness.answer(to: hanging, within: .seconds(60)))
         expectEqual(ended.response.text, "rpc error making call: EOF")
-        expect(ended.at - start > .seconds(5) && ended.at - start < .seconds(41))
+        expectGreaterThan(ended.at - start, .seconds(5))
+        expectLessThan(ended.at - start, .seconds(41))
         harness.cluster.thaw(leader)
         harness.cluster.settle()
         _ = harness.advance(upTo: .seconds(5)) { leader.server?.raft.leader != nil }
@@ -142,6 +149,6 @@ struct ForwardingTests {
             events += 1
             return false
         }
-        expect(events < 300)
+        expectLessThan(events, 300)
     }
 }

@@ -66,7 +66,7 @@ struct AddressTemplateLanguageTests {
     ]
 
     @Test(arguments: errors) func mistake_hasGosError(_ template: String, _ message: String) {
-        expect(failure(template).hasSuffix(": " + message), failure(template))
+        expect(failure(template), hasSuffix: ": " + message, failure(template))
     }
 
     @Test func bindAddress_canHaveAFallback() throws {
@@ -75,10 +75,10 @@ struct AddressTemplateLanguageTests {
     }
 
     @Test func hostileTemplates_reachALimit() {
-        expect(failure("{{ range 9223372036854775807 }}{{ range 99999 }}{{ end }}{{ end }}").hasSuffix("10000 steps"))
-        expect(failure(#"{{ $x := "a" }}{{ range 99 }}{{ $x = print $x $x }}{{ end }}"#).hasSuffix("65536 bytes"))
-        expect(failure(String(repeating: "{{ if 1 }}", count: 5_000)).hasSuffix("max expression depth exceeded"))
-        expect(failure(String(repeating: "{{ $x := 1 }}", count: 5_000)).hasSuffix("too many variables"))
+        expect(failure("{{ range 9223372036854775807 }}{{ range 99999 }}{{ end }}{{ end }}"), hasSuffix: "10000 steps")
+        expect(failure(#"{{ $x := "a" }}{{ range 99 }}{{ $x = print $x $x }}{{ end }}"#), hasSuffix: "65536 bytes")
+        expect(failure(String(repeating: "{{ if 1 }}", count: 5_000)), hasSuffix: "max expression depth exceeded")
+        expect(failure(String(repeating: "{{ $x := 1 }}", count: 5_000)), hasSuffix: "too many variables")
     }
 
     @Test func truncatedTemplates_neverCrash() {

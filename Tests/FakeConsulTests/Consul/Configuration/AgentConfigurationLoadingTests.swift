@@ -9,26 +9,33 @@ struct AgentConfigurationLoadingTests {
     @Test func dev_hasConsulsDefaults() throws {
         let (configuration, warnings) = try load(["-dev"])
         expectEqual(warnings, [])
-        expect(configuration.isDevMode && configuration.server.isEnabled && configuration.ui.isEnabled)
+        expect(configuration.isDevMode)
+        expect(configuration.server.isEnabled)
+        expect(configuration.ui.isEnabled)
         expectEqual(configuration.identity.nodeName, "node1")
-        expect(configuration.addresses.bind == .loopbackV4 && configuration.addresses.advertiseLAN == .loopbackV4)
+        expectEqual(configuration.addresses.bind, .loopbackV4)
+        expectEqual(configuration.addresses.advertiseLAN, .loopbackV4)
         expectEqual(configuration.addresses.http, [.ip(.loopbackV4, port: 8500)])
         expectEqual(configuration.ports, AgentConfiguration.development.ports)
-        expect(configuration.ports.grpc == 8502 && configuration.ports.grpcTLS == 8503)
-        expect(!configuration.leave.onTerminate && configuration.leave.skipOnInterrupt)
+        expectEqual(configuration.ports.grpc, 8502)
+        expectEqual(configuration.ports.grpcTLS, 8503)
+        expect(!configuration.leave.onTerminate)
+        expect(configuration.leave.skipOnInterrupt)
         expectEqual(configuration.telemetry.blockedPrefixes, ["consul.rpc.server.call"])
     }
 
     @Test func client_hasConsulsDefaults() throws {
         let (configuration, warnings) = try load(["-data-dir=/d"])
         expectEqual(warnings, [])
-        expect(!configuration.server.isEnabled && configuration.leave.onTerminate)
+        expect(!configuration.server.isEnabled)
+        expect(configuration.leave.onTerminate)
         expectEqual(configuration.addresses.bind, .anyV4)
         expectEqual(configuration.addresses.advertiseLAN.description, "10.0.1.7")
         expectEqual(
             configuration.addresses.tagged,
             ["lan": "10.0.1.7", "lan_ipv4": "10.0.1.7", "wan": "10.0.1.7", "wan_ipv4": "10.0.1.7"])
-        expect(configuration.ports.grpc == -1 && configuration.ports.grpcTLS == -1)
+        expectEqual(configuration.ports.grpc, -1)
+        expectEqual(configuration.ports.grpcTLS, -1)
         expectEqual(configuration.performance.raftMultiplier, 5)
         expectEqual(configuration.agent.sessionTTLMin, .seconds(10))
     }
@@ -46,7 +53,8 @@ struct AgentConfigurationLoadingTests {
         expectEqual(configuration.identity.nodeName, "flag")
         expectEqual(configuration.join.lan, ["f", "a", "b"])
         expectEqual(configuration.identity.nodeMeta, ["a": "2", "b": "flag"])
-        expect(configuration.acl.isEnabled && configuration.acl.defaultPolicy == "deny")
+        expect(configuration.acl.isEnabled)
+        expectEqual(configuration.acl.defaultPolicy, "deny")
         expectEqual(configuration.http.allowWriteFrom.map(\.description), ["127.0.0.0/8", "10.0.0.0/8"])
     }
 
@@ -79,7 +87,8 @@ struct AgentConfigurationLoadingTests {
         let json = #"{"acl": {"token_ttl": "5s"}, "dns_config": {"service_ttl": {"*": "1m"}, "node_ttl": "10s"}}"#
         let configuration = try load(["-dev"], json: [json]).configuration
         expectEqual(configuration.acl.tokenTTL, .seconds(5))
-        expect(configuration.dns.serviceTTL == ["*": .seconds(60)] && configuration.dns.nodeTTL == .seconds(10))
+        expectEqual(configuration.dns.serviceTTL, ["*": .seconds(60)])
+        expectEqual(configuration.dns.nodeTTL, .seconds(10))
         let broken = #"{"acl": {"token_ttl": "5"}, "gossip_lan": {"probe_interval": "x"}, "ports": {"http": 70000}}"#
         expectEqual(
             refusal(["-dev"], json: [broken]),
@@ -97,7 +106,8 @@ struct AgentConfigurationLoadingTests {
     @Test func portZero_isAnyFreePort_andNegativeIsNone() throws {
         let json = #"{"ports": {"http": 0, "dns": -1, "server": 0, "serf_lan": 0, "serf_wan": -1}}"#
         let configuration = try load(["-dev"], json: [json]).configuration
-        expect(configuration.ports.http == 0 && configuration.ports.dns == -1)
+        expectEqual(configuration.ports.http, 0)
+        expectEqual(configuration.ports.dns, -1)
         expectEqual(configuration.addresses.http, [.ip(.loopbackV4, port: 0)])
         expectEqual(configuration.addresses.dns, [])
     }
@@ -142,7 +152,7 @@ struct AgentConfigurationLoadingTests {
                 + "* 'server' expected type 'bool', got unconvertible type 'string', value: 'yes'")
         let template = #"{"bind_addr": "{{ nothing }}"}"#
         expectEqual(refusal(old, json: [template]), "bind_addr cannot be empty")
-        expect(refusal(flags, json: [template])?.hasPrefix("1 error occurred:\n\t* bind_addr: ") == true)
+        expectEqual(refusal(flags, json: [template])?.hasPrefix("1 error occurred:\n\t* bind_addr: "), true)
         let hostname = #"{"tls": {"defaults": {"verify_server_hostname": true}}}"#
         expect(refusal(old, json: [hostname]) != nil)
         expectEqual(refusal(flags, json: [hostname]), nil)
@@ -154,14 +164,19 @@ struct AgentConfigurationLoadingTests {
                      "https": {"ca_file": "own"}, "internal_rpc": {"verify_server_hostname": true}}}
             """
         let tls = try load(["-dev"], json: [json]).configuration.tls
-        expect(tls.https.caFile == "own" && tls.https.minVersion == "TLSv1_3" && tls.https.verifyOutgoing)
-        expect(tls.internalRPC.caFile == "ca" && tls.internalRPC.verifyServerHostname)
-        expect(!tls.grpc.verifyOutgoing && tls.grpc.caFile == "ca")
+        expectEqual(tls.https.caFile, "own")
+        expectEqual(tls.https.minVersion, "TLSv1_3")
+        expect(tls.https.verifyOutgoing)
+        expectEqual(tls.internalRPC.caFile, "ca")
+        expect(tls.internalRPC.verifyServerHostname)
+        expect(!tls.grpc.verifyOutgoing)
+        expectEqual(tls.grpc.caFile, "ca")
     }
 
     @Test func bootstrapExpectOne_isBootstrap() throws {
         let (configuration, warnings) = try load(["-data-dir=/d", "-server", "-bootstrap-expect=1"])
-        expect(configuration.server.bootstrap && configuration.server.bootstrapExpect == 0)
+        expect(configuration.server.bootstrap)
+        expectEqual(configuration.server.bootstrapExpect, 0)
         expectEqual(
             warnings,
             [

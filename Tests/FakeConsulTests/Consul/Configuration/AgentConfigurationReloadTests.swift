@@ -19,12 +19,20 @@ struct AgentConfigurationReloadTests {
             ]
         ).configuration
         let result = old.reloaded(from: new)
-        expect(result.log.level == .warn && result.dns.onlyPassing && result.limits.kvMaxValueSize == 5)
+        expectEqual(result.log.level, .warn)
+        expect(result.dns.onlyPassing)
+        expectEqual(result.limits.kvMaxValueSize, 5)
         expectEqual(result.services.map { $0.text("name") }, ["b"])
-        expect(result.acl.tokens.agent == "t" && !result.acl.isEnabled)
-        expect(result.identity == old.identity && result.ports == old.ports && result.nodeChecks == old.nodeChecks)
-        expect(result.http == old.http && result.cache == old.cache && result.checks == old.checks)
-        expect(result.telemetry == old.telemetry && result.raft == old.raft)
+        expectEqual(result.acl.tokens.agent, "t")
+        expect(!result.acl.isEnabled)
+        expectEqual(result.identity, old.identity)
+        expectEqual(result.ports, old.ports)
+        expectEqual(result.nodeChecks, old.nodeChecks)
+        expectEqual(result.http, old.http)
+        expectEqual(result.cache, old.cache)
+        expectEqual(result.checks, old.checks)
+        expectEqual(result.telemetry, old.telemetry)
+        expectEqual(result.raft, old.raft)
         expectEqual(result.dns.domain, "consul.")
     }
 
@@ -35,15 +43,17 @@ struct AgentConfigurationReloadTests {
         world.world.cluster.reload(agent, with: try load(["-dev", "-log-level=loud"]).configuration)
         expectEqual(agent.configuration.log.levelName, before)
         let log = agent.log.entries(from: 0).map(\.text).joined(separator: "\n")
-        expect(log.contains("[WARN]  agent: Invalid log level in new configuration: level=loud"))
+        expect(log, contains: "[WARN]  agent: Invalid log level in new configuration: level=loud")
     }
 
     @Test func sameFiles_changeNothing() throws {
         let json = #"{"services": [{"name": "a", "checks": [{"ttl": "1s"}]}], "checks": [{"name": "b", "ttl": "2s"}]}"#
         let configuration = try load(["-dev"], json: [json]).configuration
         let result = configuration.reloaded(from: try load(["-dev"], json: [json]).configuration)
-        expect(result.services == configuration.services && result.nodeChecks == configuration.nodeChecks)
-        expect(
-            result.dns == configuration.dns && result.acl == configuration.acl && result.limits == configuration.limits)
+        expectEqual(result.services, configuration.services)
+        expectEqual(result.nodeChecks, configuration.nodeChecks)
+        expectEqual(result.dns, configuration.dns)
+        expectEqual(result.acl, configuration.acl)
+        expectEqual(result.limits, configuration.limits)
     }
 }

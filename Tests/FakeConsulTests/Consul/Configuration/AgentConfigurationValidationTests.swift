@@ -187,10 +187,13 @@ struct AgentConfigurationValidationTests {
              "verify_incoming": true, "acl_enforce_version_8": true, "raft_boltdb": {"NoFreelistSync": true}}
             """
         let (configuration, warnings) = try load(["-dev"], json: [json])
-        expect(configuration.acl.isEnabled && configuration.acl.defaultPolicy == "deny")
-        expect(configuration.acl.tokens.initialManagement == "m" && configuration.acl.tokens.agentRecovery == "r")
+        expect(configuration.acl.isEnabled)
+        expectEqual(configuration.acl.defaultPolicy, "deny")
+        expectEqual(configuration.acl.tokens.initialManagement, "m")
+        expectEqual(configuration.acl.tokens.agentRecovery, "r")
         expectEqual(configuration.join.lan, ["a"])
-        expect(configuration.tls.https.verifyIncoming && !configuration.tls.grpc.verifyIncoming)
+        expect(configuration.tls.https.verifyIncoming)
+        expect(!configuration.tls.grpc.verifyIncoming)
         expectEqual(configuration.tls.https.minVersion, "TLSv1_2")
         expectEqual(
             warnings,

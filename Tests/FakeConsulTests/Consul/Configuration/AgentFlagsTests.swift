@@ -12,7 +12,8 @@ struct AgentFlagsTests {
             ["--dev", "--node", "a", "--http-port", "1", "--ui=false"],
         ] {
             let configuration = try load(flags).configuration
-            expect(configuration.identity.nodeName == "a" && configuration.ports.http == 1)
+            expectEqual(configuration.identity.nodeName, "a")
+            expectEqual(configuration.ports.http, 1)
             expect(!configuration.ui.isEnabled)
         }
     }
@@ -59,7 +60,8 @@ struct AgentFlagsTests {
 
     @Test func everyFlagOfConsul_isThere() {
         let names = AgentFlags.table.map(\.flag.name).filter { !$0.hasPrefix("sim-") }
-        expect(names.count == 68 && Set(names).count == 68)
+        expectEqual(names.count, 68)
+        expectEqual(Set(names).count, 68)
     }
 
     @Test func argumentsBehindTheFlags_areRefused() {

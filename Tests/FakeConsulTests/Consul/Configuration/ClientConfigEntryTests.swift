@@ -115,7 +115,8 @@ struct ClientConfigEntryTests {
     @Test func names_ofTheKindsThatHaveOnlyOne() throws {
         for (kind, name) in [("proxy-defaults", "global"), ("mesh", "mesh"), ("service-defaults", "")] {
             let entry = try ClientConfigEntry(parsing: Array("Kind = \"\(kind)\"".utf8), .v1_16)
-            expect(entry.kind == kind && entry.name == name)
+            expectEqual(entry.kind, kind)
+            expectEqual(entry.name, name)
         }
     }
 

@@ -13,7 +13,7 @@ struct ClusterShapeTests {
     }
 
     @Test func flags_setTheNumberOfAgents() throws {
-        try expect(shape() == nil)
+        try expectNil(shape())
         try expectEqual(shape(["-sim-servers=3"]), ["dc1 3 0"])
         try expectEqual(shape(["-sim-clients=2"]), ["dc1 1 2"])
         try expectEqual(shape(["-sim-servers", "3", "-sim-clients", "2", "-datacenter=East"]), ["east 3 2"])
@@ -36,11 +36,17 @@ struct ClusterShapeTests {
     @Test func otherSettings_areRead() throws {
         let text = #"{"simulation": {"cold_start": true, "paused": true, "token": "t", "seed": 7, "ready_file": "/r"}}"#
         let simulation = try load(["-dev"], json: [text]).configuration.simulation
-        expect(simulation.startsCold && simulation.startsPaused && simulation.token == "t")
-        expect(simulation.seed == 7 && simulation.readyFile == "/r" && !simulation.isCluster)
+        expect(simulation.startsCold)
+        expect(simulation.startsPaused)
+        expectEqual(simulation.token, "t")
+        expectEqual(simulation.seed, 7)
+        expectEqual(simulation.readyFile, "/r")
+        expect(!simulation.isCluster)
         let flags = ["-dev", "-sim-cold-start", "-sim-paused", "-sim-token=u"]
         let other = try load(flags).configuration.simulation
-        expect(other.startsCold && other.startsPaused && other.token == "u")
+        expect(other.startsCold)
+        expect(other.startsPaused)
+        expectEqual(other.token, "u")
     }
 
     @Test(arguments: [
@@ -88,10 +94,13 @@ struct ClusterShapeTests {
 
     @Test func cluster_isOfServers_withDeployedTimings() throws {
         let (configuration, warnings) = try load(["-data-dir=/d", "-sim-servers=3"])
-        expect(configuration.server.isEnabled && warnings == [])
+        expect(configuration.server.isEnabled)
+        expectEqual(warnings, [])
         let dev = try load(["-dev", "-sim-servers=3"]).configuration
-        expect(dev.raft.heartbeatTimeout == .seconds(1) && dev.performance.raftMultiplier == 5)
-        expect(dev.gossipLAN.probeInterval == .seconds(1) && dev.autopilot.serverHealthInterval == .seconds(2))
+        expectEqual(dev.raft.heartbeatTimeout, .seconds(1))
+        expectEqual(dev.performance.raftMultiplier, 5)
+        expectEqual(dev.gossipLAN.probeInterval, .seconds(1))
+        expectEqual(dev.autopilot.serverHealthInterval, .seconds(2))
         let alone = try load(["-dev", "-sim-servers=1"]).configuration
         expectEqual(alone.raft.heartbeatTimeout, .milliseconds(35))
     }

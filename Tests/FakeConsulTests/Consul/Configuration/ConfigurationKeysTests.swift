@@ -55,7 +55,7 @@ struct ConfigurationKeysTests {
         if ProcessInfo.processInfo.environment["UPDATE_DOCUMENTS"] != nil {
             try String(wanted).write(to: url, atomically: true, encoding: .utf8)
         } else {
-            expect(page == wanted, "run UPDATE_DOCUMENTS=1 swift test --filter settingsWithoutEffect")
+            expectEqual(page, wanted, "run UPDATE_DOCUMENTS=1 swift test --filter settingsWithoutEffect")
         }
     }
 

@@ -125,31 +125,38 @@ struct DeploymentGuideTests {
     @Test func consulHCL_startsAServer() throws {
         let key = "pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s="
         let (configuration, warnings) = try load(["-encrypt", key], hcl: [Self.consulHCL])
-        expect(configuration.identity.datacenter == "ish-chat-dc1" && configuration.server.bootstrapExpect == 3)
+        expectEqual(configuration.identity.datacenter, "ish-chat-dc1")
+        expectEqual(configuration.server.bootstrapExpect, 3)
         expectEqual(configuration.addresses.bind.description, "10.0.1.7")
         expectEqual(configuration.addresses.advertiseLAN.description, "10.0.1.7")
         expectEqual(configuration.addresses.http.map(\.description), ["0.0.0.0:8500"])
         expectEqual(configuration.join.lan, ["consul-server-1", "consul-server-2", "consul-server-3"])
-        expect(configuration.acl.isEnabled && configuration.acl.defaultPolicy == "deny")
+        expect(configuration.acl.isEnabled)
+        expectEqual(configuration.acl.defaultPolicy, "deny")
         expectEqual(configuration.acl.tokens.initialManagement, "YOUR_MASTER_TOKEN_HERE")
         expectEqual(configuration.acl.tokens.agent, "YOUR_AGENT_TOKEN_HERE")
-        expect(configuration.performance.raftMultiplier == 1 && configuration.ui.isEnabled)
+        expectEqual(configuration.performance.raftMultiplier, 1)
+        expect(configuration.ui.isEnabled)
         expectEqual(configuration.telemetry.prometheusRetentionTime, .seconds(86400))
-        expect(configuration.tls.internalRPC.verifyServerHostname && configuration.tls.https.verifyIncoming)
-        expect(warnings.contains("bootstrap_expect > 0: expecting 3 servers"))
+        expect(configuration.tls.internalRPC.verifyServerHostname)
+        expect(configuration.tls.https.verifyIncoming)
+        expect(warnings, contains: "bootstrap_expect > 0: expecting 3 servers")
         expect(
-            warnings.contains(
-                "The 'acl.tokens.master' field is deprecated. Use the 'acl.tokens.initial_management' field instead."))
+            warnings,
+            contains:
+                "The 'acl.tokens.master' field is deprecated. Use the 'acl.tokens.initial_management' field instead.")
         let refusal = "A real Consul refuses this configuration: the `ports.grpc` listener no longer supports TLS."
         expect(warnings.contains { $0.hasPrefix(refusal) })
-        expect(warnings.contains("The 'ui' field is deprecated. Use the 'ui_config.enabled' field instead."))
-        expect(warnings.contains("The 'ca_file' field is deprecated. Use the 'tls.defaults.ca_file' field instead."))
+        expect(warnings, contains: "The 'ui' field is deprecated. Use the 'ui_config.enabled' field instead.")
+        expect(warnings, contains: "The 'ca_file' field is deprecated. Use the 'tls.defaults.ca_file' field instead.")
     }
 
     @Test func configMap_startsAServer() throws {
         let (configuration, warnings) = try load(json: [Self.configMap])
-        expect(configuration.addresses.advertiseLAN.description == "10.0.1.7" && !configuration.connect.isEnabled)
-        expect(configuration.ports.https == -1 && configuration.ports.grpcTLS == 8503)
+        expectEqual(configuration.addresses.advertiseLAN.description, "10.0.1.7")
+        expect(!configuration.connect.isEnabled)
+        expectEqual(configuration.ports.https, -1)
+        expectEqual(configuration.ports.grpcTLS, 8503)
         expectEqual(
             warnings,
             [
@@ -163,7 +170,8 @@ struct DeploymentGuideTests {
         let (configuration, warnings) = try load(["-dev"], hcl: [Self.tuning])
         expectEqual(configuration.performance.rpcHoldTimeout, .seconds(10))
         expectEqual(configuration.limits.httpMaxConnectionsPerClient, 200)
-        expect(configuration.audit.isEnabled && configuration.audit.sinks.map(\.path) == ["/var/log/consul/audit.log"])
+        expect(configuration.audit.isEnabled)
+        expectEqual(configuration.audit.sinks.map(\.path), ["/var/log/consul/audit.log"])
         expectEqual(
             warnings,
             [

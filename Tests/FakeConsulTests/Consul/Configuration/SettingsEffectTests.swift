@@ -17,7 +17,7 @@ struct SettingsEffectTests {
         for (wait, seconds) in [("", 2), ("&wait=1s", 1), ("&wait=1h", 4)] as [(String, Int64)] {
             let id = world.submit("GET", "/v1/catalog/nodes?index=\(index)\(wait)")
             world.advance(by: .seconds(seconds) - .milliseconds(1))
-            expect(world.answers[id] == nil, "wait\(wait) has ended early")
+            expectNil(world.answers[id], "wait\(wait) has ended early")
             // The jitter is a sixteenth at most.
             world.advance(by: .seconds(seconds) / 16 + .milliseconds(1))
             expect(world.answers[id] != nil, "wait\(wait) goes on")
@@ -45,13 +45,13 @@ struct SettingsEffectTests {
     @Test func hostMetrics_areShownIfWanted() throws {
         expect(!text(try TestWorld(), "/v1/agent/metrics").contains("consul.host."))
         let world = try TestWorld(json: #"{"telemetry":{"enable_host_metrics":true,"disable_hostname":true}}"#)
-        expect(text(world, "/v1/agent/metrics").contains("consul.host.memory.used_percent"))
+        expect(text(world, "/v1/agent/metrics"), contains: "consul.host.memory.used_percent")
     }
 
     @Test func locality_isInTheCatalog() throws {
         let world = try TestWorld(json: #"{"locality":{"region":"eu","zone":"b"}}"#)
         world.advance(by: .seconds(5))
-        expect(text(world, "/v1/catalog/nodes").contains(#""Region": "eu""#))
+        expect(text(world, "/v1/catalog/nodes"), contains: #""Region": "eu""#)
     }
 
     @Test func gossipSettings_changeTheSpreadTime() throws {

@@ -38,8 +38,10 @@ struct DNSClusterTests {
         for agent in [0, 3] {
             for name in ["web.service.consul", "n1.node.consul", "consul.service.consul"] {
                 let (reply, after) = try require(lab.askDNS(name, at: agent))
-                expect(reply.code == .noError && !reply.answers.isEmpty && reply.flags.contains(.authoritative))
-                expect(after < .seconds(1))
+                expectEqual(reply.code, .noError)
+                expect(!reply.answers.isEmpty)
+                expect(reply.flags.contains(.authoritative))
+                expectLessThan(after, .seconds(1))
             }
             expectEqual(lab.askDNS("none.service.consul", at: agent)?.reply.code, .nameError)
         }
@@ -50,11 +52,15 @@ struct DNSClusterTests {
         loseQuorum(lab)
         for name in ["web.service.consul", "none.service.consul", "n1.node.consul"] {
             let (reply, after) = try require(lab.askDNS(name, at: 0))
-            expect(reply.code == .serverFailure && reply.answers.isEmpty)
-            expect(after > .seconds(6) && after < .seconds(20))
+            expectEqual(reply.code, .serverFailure)
+            expect(reply.answers.isEmpty)
+            expectGreaterThan(after, .seconds(6))
+            expectLessThan(after, .seconds(20))
         }
         let (zone, _) = try require(lab.askDNS("consul", .soa, at: 0))
-        expect(zone.code == .noError && zone.answers.count == 1 && zone.authorities.isEmpty)
+        expectEqual(zone.code, .noError)
+        expectEqual(zone.answers.count, 1)
+        expect(zone.authorities.isEmpty)
     }
 
     @Test func withoutServers_clientAgentsFailAtOnce() throws {
@@ -62,11 +68,14 @@ struct DNSClusterTests {
         for server in lab.servers { lab.crash(server) }
         lab.run(for: .seconds(2))
         let (reply, after) = try require(lab.askDNS("web.service.consul", at: 3))
-        expect(reply.code == .serverFailure && reply.answers.isEmpty && after < .seconds(12))
+        expectEqual(reply.code, .serverFailure)
+        expect(reply.answers.isEmpty)
+        expectLessThan(after, .seconds(12))
         expectEqual(reply.flags, [.response, .authoritative, .recursionDesired])
         expectEqual(lab.askDNS("consul", .soa, at: 3)?.reply.code, .noError)
         let servers = try require(lab.askDNS("consul", .ns, at: 3)?.reply)
-        expect(servers.code == .noError && servers.answers.isEmpty)
+        expectEqual(servers.code, .noError)
+        expect(servers.answers.isEmpty)
     }
 
     @Test func cache_answersWhereNoServerCan() throws {
@@ -101,7 +110,8 @@ struct DNSClusterTests {
         let lab = lab(#""dns_config": {"max_stale": "5s"}"#)
         loseQuorum(lab)
         let (reply, after) = try require(lab.askDNS("web.service.consul", at: 0))
-        expect(reply.code == .serverFailure && after > .seconds(6))
+        expectEqual(reply.code, .serverFailure)
+        expectGreaterThan(after, .seconds(6))
     }
 
     @Test func frozenAgent_answersWhenResumed() throws {
@@ -109,7 +119,8 @@ struct DNSClusterTests {
         lab.freeze(3)
         lab.after(.seconds(5)) { lab.thaw(3) }
         let (reply, after) = try require(lab.askDNS("web.service.consul", at: 3))
-        expect(reply.answers.count == 1 && after >= .seconds(5))
+        expectEqual(reply.answers.count, 1)
+        expectAtLeast(after, .seconds(5))
     }
 
     @Test func grayAgents_failOrAnswerLater() throws {
@@ -119,7 +130,8 @@ struct DNSClusterTests {
         lab.cluster.undo(failing.id)
         let slow = try lab.cluster.inject(Injection(.gray(.named("c1"), .stall(.seconds(3)))))
         let (reply, after) = try require(lab.askDNS("web.service.consul", at: 3))
-        expect(reply.answers.count == 1 && after >= .seconds(3))
+        expectEqual(reply.answers.count, 1)
+        expectAtLeast(after, .seconds(3))
         lab.cluster.undo(slow.id)
     }
 
@@ -127,6 +139,6 @@ struct DNSClusterTests {
         let lab = lab()
         lab.freeze(0)
         lab.after(.seconds(1)) { lab.crash(0) }
-        expect(lab.askDNS("web.service.consul", at: 0, within: .seconds(5)) == nil)
+        expectNil(lab.askDNS("web.service.consul", at: 0, within: .seconds(5)))
     }
 }

@@ -27,20 +27,24 @@ struct DNSGateTests {
 
     @Test func updatesAndOtherOperations_areNotImplemented() throws {
         let refusal = try require(refusal { $0[2] = 5 << 3 })
-        expect(refusal.code == .notImplemented && refusal.opcode == 5 && refusal.flags.contains(.response))
+        expectEqual(refusal.code, .notImplemented)
+        expectEqual(refusal.opcode, 5)
+        expect(refusal.flags.contains(.response))
         expect(refusal.questions.isEmpty)
     }
 
     @Test func severalQuestions_areAFormatError() throws {
         for (place, count) in [(5, 0), (5, 2), (7, 2), (9, 2), (11, 3)] as [(Int, UInt8)] {
             let refusal = try require(refusal { $0[place] = count })
-            expect(refusal.code == .formatError && refusal.id == 0x1234)
+            expectEqual(refusal.code, .formatError)
+            expectEqual(refusal.id, 0x1234)
         }
     }
 
     @Test func packetsThatAreCutOff_areAFormatError() throws {
         let refusal = try require(refusal { $0.removeLast(3) })
-        expect(refusal.code == .formatError && refusal.flags.contains(.recursionDesired))
+        expectEqual(refusal.code, .formatError)
+        expect(refusal.flags.contains(.recursionDesired))
     }
 
     @Test func questions_goToTheLongestZone() throws {
@@ -50,9 +54,14 @@ struct DNSGateTests {
         func route(_ name: String, _ type: DNSType = .a) -> DNSGate.Route {
             DNSGate.route(DNSQuestion(name: DNSName(name), type: type), settings)
         }
-        expect(route("web.service.CONSUL") == .zone && route("consul") == .zone && route("x.alt.consul") == .zone)
-        expect(route("1.0.0.10.in-addr.arpa", .ptr) == .reverse && route("ARPA") == .reverse)
-        expect(route("example.com") == .nobody && route(".") == .nobody && route("notconsul") == .nobody)
+        expectEqual(route("web.service.CONSUL"), .zone)
+        expectEqual(route("consul"), .zone)
+        expectEqual(route("x.alt.consul"), .zone)
+        expectEqual(route("1.0.0.10.in-addr.arpa", .ptr), .reverse)
+        expectEqual(route("ARPA"), .reverse)
+        expectEqual(route("example.com"), .nobody)
+        expectEqual(route("."), .nobody)
+        expectEqual(route("notconsul"), .nobody)
         expectEqual(route("consul", .ds), .zone)
     }
 }

@@ -36,7 +36,7 @@ struct DNSMutationTests {
                 expectEqual((try? DNSDecoder.decode(again))?.answers.count, message.answers.count)
             }
         }
-        expect(read > 10_000)
+        expectGreaterThan(read, 10_000)
     }
 
     @Test func agent_survives20000Mutations() throws {
@@ -55,6 +55,6 @@ struct DNSMutationTests {
             expectEqual(answer.prefix(2), packet.prefix(2))
             expect((try? DNSDecoder.decode(answer)) != nil, "no message: \(answer)")
         }
-        expect(answered > 5_000)
+        expectGreaterThan(answered, 5_000)
     }
 }

@@ -26,9 +26,11 @@ struct DNSRecursorsTests {
     @Test func otherNames_arePassedOn_andTheAnswerBack() throws {
         let world = try TestWorld(json: Self.two)
         let question = try packet("example.com")
-        expect(world.sendDNS(question, isTCP: true) == nil)
+        expectNil(world.sendDNS(question, isTCP: true))
         let call = try require(world.resolverCalls.first)
-        expect(call.resolver == "10.9.9.1:53" && call.isTCP && call.message == question)
+        expectEqual(call.resolver, "10.9.9.1:53")
+        expect(call.isTCP)
+        expectEqual(call.message, question)
         expectEqual(call.timeout, .seconds(2))
         let answer = try reply(to: call, [DNSRecord(DNSName("example.com"), address: IPAddress(v4: 9), ttl: 60)])
         world.resolverAnswers(call, answer)
@@ -37,7 +39,7 @@ struct DNSRecursorsTests {
 
     @Test func nextRecursor_isAsked_whereOneFailsOrRefuses() throws {
         let world = try TestWorld(json: Self.two)
-        expect(world.sendDNS(try packet("example.com")) == nil)
+        expectNil(world.sendDNS(try packet("example.com")))
         world.resolverAnswers(world.resolverCalls[0], try reply(to: world.resolverCalls[0], [], .refused))
         expectEqual(world.resolverCalls.count, 2)
         world.resolverAnswers(world.resolverCalls[1], nil)
@@ -49,7 +51,7 @@ struct DNSRecursorsTests {
 
     @Test func resolverAnswer_isIgnored_whenItsIDIsWrong() throws {
         let world = try TestWorld(json: #"{"recursors": ["10.9.9.1"]}"#)
-        expect(world.sendDNS(try packet("example.com")) == nil)
+        expectNil(world.sendDNS(try packet("example.com")))
         var answer = try reply(to: world.resolverCalls[0], [])
         answer[0] ^= 1
         world.resolverAnswers(world.resolverCalls[0], answer)
@@ -61,10 +63,11 @@ struct DNSRecursorsTests {
         let world = try TestWorld(json: #"{"recursors": ["10.9.9.1"], "dns_config": {"service_ttl": {"*": "7s"}}}"#)
         let body = #"{"Node": "e", "Address": "www.google.com", "Service": {"Service": "search", "Port": 80}}"#
         _ = world.send("PUT", "/v1/catalog/register", body: Array(body.utf8))
-        expect(world.sendDNS(try packet("search.service.consul")) == nil)
+        expectNil(world.sendDNS(try packet("search.service.consul")))
         let call = try require(world.resolverCalls.first)
         let asked = try DNSDecoder.decode(call.message)
-        expect(asked.questions == [DNSQuestion(name: DNSName("www.google.com"), type: .a)] && !call.isTCP)
+        expectEqual(asked.questions, [DNSQuestion(name: DNSName("www.google.com"), type: .a)])
+        expect(!call.isTCP)
         expect(asked.flags.contains(.recursionDesired))
         let record = DNSRecord(DNSName("www.google.com"), address: IPAddress(v4: 0x0102_0304), ttl: 60)
         world.resolverAnswers(call, try reply(to: call, [record]))
@@ -78,13 +81,13 @@ struct DNSRecursorsTests {
 
     @Test func reverseLookup_isForwarded_whenTheAddressIsUnknown() throws {
         let world = try TestWorld(json: #"{"recursors": ["10.9.9.1"]}"#)
-        expect(world.sendDNS(try packet("9.9.9.9.in-addr.arpa", .ptr)) == nil)
+        expectNil(world.sendDNS(try packet("9.9.9.9.in-addr.arpa", .ptr)))
         expectEqual(world.resolverCalls.count, 1)
     }
 
     @Test func resolverAnswer_isDropped_whenTheAgentCrashed() throws {
         let world = try TestWorld(json: #"{"recursors": ["10.9.9.1"]}"#)
-        expect(world.sendDNS(try packet("example.com")) == nil)
+        expectNil(world.sendDNS(try packet("example.com")))
         world.world.cluster.crash(world.world.cluster.agents[0])
         world.resolverAnswers(world.resolverCalls[0], try reply(to: world.resolverCalls[0], []))
         expectEqual(world.takeDNSAnswer(), .some(nil))

@@ -42,7 +42,8 @@ struct DNSDeskTests {
             #"{"Node": "n1", "Address": "b.node.consul", "Service": {"Service": "a", "Address": "b.service.consul"}}"#,
             #"{"Node": "n2", "Address": "a.node.consul", "Service": {"Service": "b", "Address": "a.service.consul"}}"#)
         let reply = world.ask("a.service.consul", isTCP: true)
-        expect(reply.answers.count == 4 && reply.answers.allSatisfy { $0.type == .cname })
+        expectEqual(reply.answers.count, 4)
+        expect(reply.answers.allSatisfy { $0.type == .cname })
         expectEqual(world.ask("n1.node.consul", .any).code, .noError)
     }
 
@@ -117,7 +118,7 @@ struct DNSDeskTests {
         let first = try orders(1)
         expectEqual(Set(first).count, 6)
         try expectEqual(orders(1), first)
-        try expect(orders(2) != first)
+        try expectNotEqual(orders(2), first)
     }
 
     // MARK: Names
@@ -181,7 +182,8 @@ struct DNSDeskTests {
             let packet = try require(DNSEncoder.encode(request, compresses: false))
             let bytes = try require(world.sendDNS(packet) ?? nil)
             let reply = try DNSDecoder.decode(bytes)
-            expect(reply.payloadSize == 1232 && reply.clientSubnet?.scopeLength == scope)
+            expectEqual(reply.payloadSize, 1232)
+            expectEqual(reply.clientSubnet?.scopeLength, scope)
         }
     }
 
@@ -207,7 +209,9 @@ struct DNSDeskTests {
         ] {
             let setup = try world.produce(failure)
             let reply = world.ask("consul.service.consul", isRecursive: false)
-            expect(reply.code == code && reply.flags == flags && reply.answers.isEmpty, "\(failure.name)")
+            expectEqual(reply.code, code, "\(failure.name)")
+            expectEqual(reply.flags, flags, "\(failure.name)")
+            expect(reply.answers.isEmpty, "\(failure.name)")
             world.end(setup)
         }
         let silence = try world.produce(.dnsSilence)
@@ -221,7 +225,8 @@ struct DNSDeskTests {
         _ = world.ask("consul.service.consul")
         _ = world.ask("1.0.0.127.in-addr.arpa", .ptr)
         let names = world.world.cluster.agents[0].metrics.all.map(\.key.name)
-        expect(names.contains("dns.domain_query") && names.contains("dns.ptr_query"))
+        expect(names, contains: "dns.domain_query")
+        expect(names, contains: "dns.ptr_query")
     }
 
     @Test func reload_takesTheNewSettings() throws {

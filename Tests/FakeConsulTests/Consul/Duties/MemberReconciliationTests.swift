@@ -58,7 +58,7 @@ struct MemberReconciliationTests {
         duty.memberChanged(client, to: .failed)
         expectEqual(health("c1"), .critical)
         duty.memberChanged(client, to: .left)
-        expect(leader.store.catalog.node(named: "c1") == nil)
+        expectNil(leader.store.catalog.node(named: "c1"))
     }
 
     @Test func knownState_isNotWrittenAgain() {
@@ -109,7 +109,7 @@ struct MemberReconciliationTests {
         leader.advance(by: .seconds(59))
         expectEqual(health("c1"), .passing)
         leader.advance(by: .seconds(1))
-        expect(leader.store.catalog.node(named: "c1") == nil)
+        expectNil(leader.store.catalog.node(named: "c1"))
     }
 
     @Test func externalNode_isNotRemoved() {

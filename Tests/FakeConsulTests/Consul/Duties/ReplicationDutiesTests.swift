@@ -33,7 +33,7 @@ struct ReplicationDutiesTests {
     @Test func policies_areCopied_onceThePrimaryCanBeReached() {
         let duty = ACLReplicator(of: leader)
         leader.begin(duty)
-        expect(duty.status.lastErrorMessage.contains("No path to datacenter"))
+        expect(duty.status.lastErrorMessage, contains: "No path to datacenter")
         leader.primaryDatacenter.accessControl = PrimaryACLs(tables: tables(policy("a", 1)), isBehind: false)
         leader.advance(by: .seconds(9))
         expect(policies.isEmpty)

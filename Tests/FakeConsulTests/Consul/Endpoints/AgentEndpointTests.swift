@@ -34,7 +34,8 @@ struct AgentEndpointTests {
             let target = "/v1/agent/" + parts[1] + (parts[1].contains("?") ? "&" : "?") + name + "=team1"
             let answer = world.text(parts[0], target)
             let words = "Invalid query parameter: \"\(name)\" - \(feature) are a Consul Enterprise feature"
-            expect(answer.status == 400 && answer.text == words)
+            expectEqual(answer.status, 400)
+            expectEqual(answer.text, words)
         }
     }
 
@@ -66,10 +67,11 @@ struct AgentEndpointTests {
     @Test func agentSelf_hasTheXDSPorts_whenGRPCIsOn() throws {
         let ports = #"{"ports":{"grpc":8502,"grpc_tls":-1}}"#
         let serving = try JSONParser.parse(Self.world(ports).send("GET", "/v1/agent/self").body)
-        expect(serving.at("/xDS/Port")?.integer == 8502 && serving.at("/xDS/Ports/TLS")?.integer == -1)
+        expectEqual(serving.at("/xDS/Port")?.integer, 8502)
+        expectEqual(serving.at("/xDS/Ports/TLS")?.integer, -1)
         expectEqual(serving.at("/xDS/SupportedProxies/envoy/0")?.text, "1.35.3")
         let closed = #"{"ports":{"grpc":-1,"grpc_tls":-1}}"#
-        try expect(JSONParser.parse(Self.world(closed).send("GET", "/v1/agent/self").body).at("/xDS") == nil)
+        try expectNil(JSONParser.parse(Self.world(closed).send("GET", "/v1/agent/self").body).at("/xDS"))
     }
 
     @Test func monitor_streamsLinesOfTheLevelAndAbove_untilTheClientHangsUp() throws {
@@ -109,8 +111,8 @@ struct AgentEndpointTests {
             expect(names("Samples").contains("consul." + name), "\(name)")
         }
         expectEqual(names("Counters"), ["consul.client.rpc", "consul.raft.apply", "consul.rpc.query"])
-        expect(names("Gauges").contains("consul.server.isLeader"))
-        expect(names("Gauges").contains("consul.runtime.alloc_bytes"))
+        expect(names("Gauges"), contains: "consul.server.isLeader")
+        expect(names("Gauges"), contains: "consul.runtime.alloc_bytes")
         expectEqual(summary.at("/Samples/0/Labels/path")?.text, "v1_kv_")
     }
 
@@ -130,7 +132,7 @@ struct AgentEndpointTests {
         expect(world.isWaiting(id))
         _ = world.send("PUT", "/v1/event/fire/b")
         let answer = try require(world.answer(to: id, within: .zero))
-        expect(answer.0.headers[.consulIndex] != index)
+        expectNotEqual(answer.0.headers[.consulIndex], index)
     }
 
     @Test func leave_endsTheAgent() throws {
@@ -139,7 +141,8 @@ struct AgentEndpointTests {
         let asked = world.now
         let answer = try require(world.answer(to: id, within: .seconds(20)))
         // Three seconds in each of two pools, and five for those who still ask.
-        expect(answer.0.status == .ok && answer.1 - asked == .seconds(11))
+        expectEqual(answer.0.status, .ok)
+        expectEqual(answer.1 - asked, .seconds(11))
         expectEqual(world.cluster.links[world.cluster.agents[0].machine], .dead)
     }
 
@@ -178,10 +181,14 @@ struct AgentEndpointTests {
             return try JSONParser.parse(members.body).at("/0/Tags")
         }
         let alone = try tags(["-bootstrap"], #"{"ports":{"grpc":8502},"tls":{"internal_rpc":{"ca_file":"/ca"}}}"#)
-        expect(alone?["bootstrap"]?.text == "1" && alone?["expect"] == nil)
-        expect(alone?["grpc_port"]?.text == "8502" && alone?["use_tls"]?.text == "1")
+        expectEqual(alone?["bootstrap"]?.text, "1")
+        expectNil(alone?["expect"])
+        expectEqual(alone?["grpc_port"]?.text, "8502")
+        expectEqual(alone?["use_tls"]?.text, "1")
         let three = try tags(["-bootstrap-expect=3"])
-        expect(three?["expect"]?.text == "3" && three?["bootstrap"] == nil && three?["use_tls"] == nil)
+        expectEqual(three?["expect"]?.text, "3")
+        expectNil(three?["bootstrap"])
+        expectNil(three?["use_tls"])
     }
 
     @Test func itself_hasTheStatisticsOfRaftAndTheRuntime() throws {
@@ -191,10 +198,12 @@ struct AgentEndpointTests {
         let address = try require(statistics.at("/consul/leader_addr")?.text)
         let server = "[{Suffrage:Voter ID:\(id) Address:\(address)}]"
         expectEqual(statistics.at("/raft/latest_configuration")?.text, server)
-        expect(statistics.at("/raft/last_contact")?.text == "0" && statistics.at("/raft/state")?.text == "Leader")
+        expectEqual(statistics.at("/raft/last_contact")?.text, "0")
+        expectEqual(statistics.at("/raft/state")?.text, "Leader")
         expectEqual(statistics.at("/raft/term")?.text, statistics.at("/raft/last_log_term")?.text)
         expectEqual(statistics.at("/raft/last_log_index")?.text, statistics.at("/raft/applied_index")?.text)
-        expect(statistics.at("/raft")?.members.count == 18 && statistics.at("/runtime")?.members.count == 6)
+        expectEqual(statistics.at("/raft")?.members.count, 18)
+        expectEqual(statistics.at("/runtime")?.members.count, 6)
         expectEqual(statistics.at("/runtime/version")?.text, "go1.25.3")
     }
 
@@ -206,7 +215,8 @@ struct AgentEndpointTests {
             ("check/register", #"{"Name":"x"}"#), ("service/register", #"{"Name":"x","Kind":"connect-proxy"}"#),
         ] {
             let answer = world.send("PUT", "/v1/agent/" + path, headers: stranger, body: Array(body.utf8))
-            expect(answer.status == .forbidden && answer.text.hasSuffix("ACL not found"))
+            expectEqual(answer.status, .forbidden)
+            expect(answer.text, hasSuffix: "ACL not found")
         }
     }
 }

@@ -41,12 +41,12 @@ struct AgentTokenEndpointTests {
         let register = world.submit("PUT", "/v1/agent/service/register", headers: Self.manager, body: body)
         expectEqual(world.answer(to: register, within: .seconds(30))?.0.status, .ok)
         let seen = world.send("GET", "/v1/catalog/node/node1", headers: Self.manager)
-        expect(seen.text.contains(#""web""#))
+        expect(seen.text, contains: #""web""#)
     }
 
     @Test func unknownNameAndInvalidBody_areRefused() {
         expect(set("bogus", "{}") == (404, #"Token "bogus" is unknown"#))
         expectEqual(set("default", "junk").status, 400)
-        expect(set("default", "junk").text.hasPrefix("Request decode failed: "))
+        expect(set("default", "junk").text, hasPrefix: "Request decode failed: ")
     }
 }

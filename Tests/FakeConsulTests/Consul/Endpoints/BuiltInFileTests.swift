@@ -19,7 +19,7 @@ struct BuiltInFileTests {
             let file = try require(BuiltInFile.named(name), "\(name) is missing in CFiles.c")
             expectEqual(FileManager.default.contents(atPath: Self.folder + "/" + name), Data(file.content))
         }
-        expect(Self.names.count > 20)
+        expectGreaterThan(Self.names.count, 20)
     }
 
     @Test func everyTable_isInTheBinary() throws {
@@ -58,11 +58,11 @@ struct BuiltInFileTests {
         expectEqual(BuiltInFile.ui("/ui/dc1/services/web")?.name, "ui.html")
         expectEqual(BuiltInFile.ui("/ui/dc1/services/ui.js")?.name, "ui.js")
         expectEqual(BuiltInFile.simulation("/")?.name, "index.html")
-        expect(BuiltInFile.simulation("/ui.html") == nil)
+        expectNil(BuiltInFile.simulation("/ui.html"))
     }
 
     /// Scripts and libraries look for the title of Consul's page to see that an agent is there.
     @Test func consulsUI_isRecognized() throws {
-        try expect(text("ui.html").contains("<title>Consul by HashiCorp</title>"))
+        try expect(text("ui.html"), contains: "<title>Consul by HashiCorp</title>")
     }
 }

@@ -25,7 +25,8 @@ struct CatalogEndpointTests {
         ("/v1/catalog/gateway-services/", "Missing gateway name"),
     ]) func read_isRefused(_ target: String, _ message: String) {
         let answer = world.text("GET", target)
-        expect(answer.status == 400 && answer.text == message)
+        expectEqual(answer.status, 400)
+        expectEqual(answer.text, message)
     }
 
     @Test func nodes_ignoreTheNamespace() { expectEqual(world.text("GET", "/v1/catalog/nodes?ns=x").status, 200) }
@@ -61,7 +62,8 @@ struct CatalogEndpointTests {
         ),
     ]) func registration_isRefused(_ body: String, _ status: Int, _ message: String) {
         let answer = register(body)
-        expect(answer.status == status && answer.text == message)
+        expectEqual(answer.status, status)
+        expectEqual(answer.text, message)
     }
 
     @Test func refusedRegistration_leavesNothing() {
@@ -88,30 +90,32 @@ struct CatalogEndpointTests {
         _ = register(#"{"Node":"n","Address":"a","NodeMeta":{"os":"x"},"Service":{"Service":"w"}}"#)
         let target = "/v1/catalog/services?node-meta=os:x&filter="
         expectEqual(world.text("GET", target + "NodeMeta.os%20==%20x").text, "{}")
-        expect(world.text("GET", target + "ServiceName%20==%20w").text.contains("\"w\""))
+        expect(world.text("GET", target + "ServiceName%20==%20w").text, contains: "\"w\"")
     }
 
     @Test func mergedProxies_loseTheirNode_asInConsul() {
         _ = register(
             #"{"Node":"n","Address":"a","Service":{"Service":"p","Kind":"connect-proxy","Port":1,"#
                 + #""Proxy":{"DestinationServiceName":"w"}}}"#)
-        expect(world.text("GET", "/v1/catalog/service/p").text.contains(#""Address": "a""#))
+        expect(world.text("GET", "/v1/catalog/service/p").text, contains: #""Address": "a""#)
         expect(!world.text("GET", "/v1/catalog/service/p?merge-central-config").text.contains(#""Address": "a""#))
     }
 
     @Test func nodeWithoutServices_hasNullAsAList_unlessFiltered() {
         _ = register(#"{"Node":"n","Address":"a"}"#)
-        expect(world.text("GET", "/v1/catalog/node-services/n").text.contains(#""Services": null"#))
-        expect(world.text("GET", "/v1/catalog/node-services/n?filter=Port==1").text.contains(#""Services": []"#))
+        expect(world.text("GET", "/v1/catalog/node-services/n").text, contains: #""Services": null"#)
+        expect(world.text("GET", "/v1/catalog/node-services/n?filter=Port==1").text, contains: #""Services": []"#)
     }
 
     @Test func datacenters_areCached_withTheirAge() {
         let first = world.send("GET", "/v1/catalog/datacenters?cached")
-        expect(first.headers[.cache] == "MISS" && first.headers[.age] == nil)
+        expectEqual(first.headers[.cache], "MISS")
+        expectNil(first.headers[.age])
         world.advance(by: .seconds(7))
         let second = world.send("GET", "/v1/catalog/datacenters?cached")
-        expect(second.headers[.cache] == "HIT" && second.headers[.age] == "7")
-        expect(world.send("GET", "/v1/catalog/datacenters").headers[.cache] == nil)
+        expectEqual(second.headers[.cache], "HIT")
+        expectEqual(second.headers[.age], "7")
+        expectNil(world.send("GET", "/v1/catalog/datacenters").headers[.cache])
     }
 
     @Test func checkOfAService_doesNotWakeWhoWatchesItsInstances() {
@@ -132,12 +136,14 @@ struct CatalogEndpointTests {
             let answer = world.send(
                 "GET", "/v1/catalog/datacenters?stale&consistent",
                 headers: [("Cache-Control", "max-age=x"), ("Accept-Encoding", encoding)])
-            expect(answer.status == .badRequest && answer.headers[.contentType] == type)
+            expectEqual(answer.status, .badRequest)
+            expectEqual(answer.headers[.contentType], type)
             expectEqual(answer.text, text + "[\n    \"dc1\"\n]")
             // The headers are sent with the refusal, unless compression holds them back.
             let cached = world.send(
                 "GET", "/v1/catalog/datacenters?cached&consistent", headers: [("Accept-Encoding", encoding)])
-            expect(cached.status == .badRequest && (cached.headers[.cache] == nil) == encoding.isEmpty)
+            expectEqual(cached.status, .badRequest)
+            expectEqual(cached.headers[.cache] == nil, encoding.isEmpty)
         }
     }
 }

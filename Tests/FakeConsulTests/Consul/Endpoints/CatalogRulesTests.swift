@@ -15,7 +15,7 @@ struct CatalogRulesTests {
 
     @Test func service_getsItsNameAsID() {
         var service = NodeService(id: "", name: "web")
-        expect(CatalogRules.settle(&service, .standard) == nil)
+        expectNil(CatalogRules.settle(&service, .standard))
         expectEqual(service.id, "web")
     }
 

@@ -24,15 +24,15 @@ struct ConfigEndpointTests {
             put(#"{"kind":"service-resolver","name":"a","connect_timeout":"3s","load_balancer":{"policy":"maglev"}}"#),
             "true")
         let entry = try get("service-resolver/a")
-        expect(entry.contains(#""ConnectTimeout":"3s""#))
-        expect(entry.contains(#""LoadBalancer":{"Policy":"maglev"}"#))
+        expect(entry, contains: #""ConnectTimeout":"3s""#)
+        expect(entry, contains: #""LoadBalancer":{"Policy":"maglev"}"#)
     }
 
     /// HCL makes such lists of single blocks, so Consul unpacks them in settings that it does not know.
     @Test func listWithOneElement_becomesTheElement_inFreeSettings() throws {
         expectEqual(
             put(#"{"Kind":"proxy-defaults","Name":"global","Config":{"tags":["a=b"],"more":["a","b"]}}"#), "true")
-        try expect(get("proxy-defaults/global").contains(#""Config":{"more":["a","b"],"tags":"a=b"}"#))
+        try expect(get("proxy-defaults/global"), contains: #""Config":{"more":["a","b"],"tags":"a=b"}"#)
     }
 
     @Test func writingTheSameAgain_changesNothing() throws {
@@ -54,7 +54,7 @@ struct ConfigEndpointTests {
             #"{"Kind":"proxy-defaults","Name":"global","Config":{"protocol":"grpc"}}"#,
         ]
         for entry in entries { world.write("/v1/config", entry) }
-        expect(world.text("PUT", "/v1/kv/after", "x").text.hasPrefix("true"))
+        expect(world.text("PUT", "/v1/kv/after", "x").text, hasPrefix: "true")
     }
 
     @Test func unknownNames_areRefused() {
@@ -96,7 +96,8 @@ struct ConfigEndpointTests {
         _ = put(#"{"Kind":"service-defaults","Name":"a","Protocol":"http"}"#)
         _ = put(#"{"Kind":"service-defaults","Name":"b"}"#)
         let filtered = try get("service-defaults?filter=Protocol==http")
-        expect(filtered.contains(#""Name":"a""#) && !filtered.contains(#""Name":"b""#))
+        expect(filtered, contains: #""Name":"a""#)
+        expect(!filtered.contains(#""Name":"b""#))
         expectEqual(
             world.text("GET", "/v1/config/service-router?filter=Name==a").text,
             "filtering not supported for config entry kind=service-router")
@@ -106,7 +107,7 @@ struct ConfigEndpointTests {
         let index = world.index("/v1/config/service-defaults/a") ?? 0
         let waiting = world.submit("GET", "/v1/config/service-defaults/a?index=\(index)&wait=10s")
         _ = put(#"{"Kind":"service-defaults","Name":"other"}"#)
-        expect(world.answer(to: waiting, within: .milliseconds(100)) == nil)
+        expectNil(world.answer(to: waiting, within: .milliseconds(100)))
         _ = put(#"{"Kind":"service-defaults","Name":"a"}"#)
         expectEqual(world.answer(to: waiting, within: .milliseconds(100))?.0.status, .ok)
     }

@@ -54,7 +54,8 @@ struct CoordinateEndpointTests {
         world.advance(by: .seconds(31))
         let answer = world.text("GET", "/v1/coordinate/node/NODE1?pretty=false")
         expectEqual(answer.status, 200)
-        expect(answer.text.contains("\"Node\": \"NODE1\"") && answer.text.contains("\"Height\": 0.00001"))
+        expect(answer.text, contains: "\"Node\": \"NODE1\"")
+        expect(answer.text, contains: "\"Height\": 0.00001")
         expectEqual(nodes("/v1/health/state/any?near=_agent"), [])
         let index = world.index("/v1/coordinate/nodes")
         world.advance(by: .seconds(600))
@@ -63,18 +64,20 @@ struct CoordinateEndpointTests {
 
     @Test func datacenters_listTheServers() {
         let text = world.text("GET", "/v1/coordinate/datacenters").text
-        expect(text.contains("\"Datacenter\": \"dc1\"") && text.contains("\"AreaID\": \"wan\""))
-        expect(text.contains("\"Node\": \"node1\""))
+        expect(text, contains: "\"Datacenter\": \"dc1\"")
+        expect(text, contains: "\"AreaID\": \"wan\"")
+        expect(text, contains: "\"Node\": \"node1\"")
     }
 
     @Test func disabled_isRefused() throws {
         let world = try TestWorld(json: #"{"disable_coordinates": true}"#)
         for path in ["datacenters", "nodes", "node/x"] {
             let answer = world.text("GET", "/v1/coordinate/" + path)
-            expect(answer.status == 401 && answer.text == "Coordinate support disabled")
+            expectEqual(answer.status, 401)
+            expectEqual(answer.text, "Coordinate support disabled")
         }
         world.advance(by: .seconds(60))
-        expect(world.text("GET", "/v1/agent/self").text.contains("\"Coord\": null"))
+        expect(world.text("GET", "/v1/agent/self").text, contains: "\"Coord\": null")
     }
 
     @Test func update_withoutACoordinate_endsTheConnection() {

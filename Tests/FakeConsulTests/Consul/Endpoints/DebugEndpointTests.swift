@@ -11,7 +11,8 @@ struct DebugEndpointTests {
         let world = try TestWorld(json: #"{"enable_debug":true}"#)
         for name in ["allocs", "block", "goroutine", "heap", "mutex", "profile?seconds=1", "threadcreate"] {
             let response = world.send("GET", "/debug/pprof/\(name)")
-            expect(response.status == .ok && response.headers[.contentType] == "application/octet-stream")
+            expectEqual(response.status, .ok)
+            expectEqual(response.headers[.contentType], "application/octet-stream")
             let file = name.prefix { $0 != "?" }
             expectEqual(response.headers[HTTPHeader("Content-Disposition")], "attachment; filename=\"\(file)\"")
             let bytes = try Gzip.decompress(response.body, limit: 1 << 10)
@@ -19,14 +20,16 @@ struct DebugEndpointTests {
         }
         expect(world.send("GET", "/debug/pprof/trace").body.starts(with: "go 1.19 trace".utf8))
         expectEqual(world.text("GET", "/debug/pprof/goroutine?debug=1").text, "goroutine profile: total 0\n")
-        expect(world.text("GET", "/debug/pprof/").text.contains("<a href='heap'>heap</a>"))
+        expect(world.text("GET", "/debug/pprof/").text, contains: "<a href='heap'>heap</a>")
         let unknown = world.text("GET", "/debug/pprof/none")
-        expect(unknown.status == 404 && unknown.text == "Unknown profile\n")
+        expectEqual(unknown.status, 404)
+        expectEqual(unknown.text, "Unknown profile\n")
     }
 
     @Test func profiles_areNotFound_withDebugDisabled() throws {
         let world = try TestWorld(json: #"{"enable_debug":false}"#)
         let answer = world.text("GET", "/debug/pprof/heap")
-        expect(answer.status == 404 && answer.text.isEmpty)
+        expectEqual(answer.status, 404)
+        expect(answer.text.isEmpty)
     }
 }

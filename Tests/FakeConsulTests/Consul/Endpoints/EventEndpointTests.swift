@@ -39,7 +39,7 @@ struct EventEndpointTests {
         expect(world.isWaiting(waiting))
         _ = world.send("PUT", "/v1/event/fire/b")
         let (response, _) = try require(world.answer(to: waiting, within: .seconds(1)))
-        expect(response.headers[.consulIndex] != index)
+        expectNotEqual(response.headers[.consulIndex], index)
     }
 
     @Test func list_keepsTheLast256() {

@@ -43,19 +43,22 @@ struct HealthEndpointTests {
         register(
             #"{"Node":"N9","Address":"a","NodeMeta":{"zone":"west1","env-x":"p"},"Service":{"Service":"w","Meta":{}}}"#)
         let service = "/v1/health/service/w"
-        expect(nodes(service).last == "N9" && nodes(service + "?index=1").first == "N9")
+        expectEqual(nodes(service).last, "N9")
+        expectEqual(nodes(service + "?index=1").first, "N9")
         expectEqual(nodes(service + "?node-meta=zone:west"), [])
         expectEqual(nodes(service + "?index=1&node-meta=zone:west"), ["N9"])
-        expect(world.text("GET", service + "?node-meta=zone:west1").text.contains(#""Meta": {}"#))
-        expect(world.text("GET", service + "?index=1&node-meta=zone:west1").text.contains(#""Meta": null"#))
+        expect(world.text("GET", service + "?node-meta=zone:west1").text, contains: #""Meta": {}"#)
+        expect(world.text("GET", service + "?index=1&node-meta=zone:west1").text, contains: #""Meta": null"#)
         let hyphen = world.text("GET", service + "?index=1&node-meta=env-x:p")
-        expect(hyphen.status == 500 && hyphen.text.hasPrefix("1:21 (20): no match found"), "\(hyphen)")
+        expectEqual(hyphen.status, 500, "\(hyphen)")
+        expect(hyphen.text, hasPrefix: "1:21 (20): no match found", "\(hyphen)")
         expectEqual(world.text("GET", service + "?index=1&filter=bogus==1").text, #"Selector "bogus" is not valid"#)
     }
 
     @Test func invalidPassing_isToldWithoutTheIndex() {
         let answer = world.send("GET", "/v1/health/service/w?passing=perhaps")
-        expect(answer.status == .badRequest && answer.headers[.consulIndex] == nil)
+        expectEqual(answer.status, .badRequest)
+        expectNil(answer.headers[.consulIndex])
         expectEqual(answer.text, "Invalid value for ?passing")
     }
 
@@ -63,15 +66,16 @@ struct HealthEndpointTests {
         let text = { world.text("GET", "/v1/health/service/w?filter=Node.Node==n1").text }
         _ = text()
         register(#"{"Node":"n1","Address":"b","Check":{"CheckID":"c","ServiceID":"w","Output":"news"}}"#)
-        expect(text().contains(#""Output": "news""#) && text().contains(#""Address": "b""#))
+        expect(text(), contains: #""Output": "news""#)
+        expect(text(), contains: #""Address": "b""#)
         register(#"{"Node":"n1","Address":"b","Service":{"Service":"w","Port":99}}"#)
-        expect(text().contains(#""Port": 99"#))
+        expect(text(), contains: #""Port": 99"#)
     }
 
     @Test func compactAndPrettyAnswers_areEqual() throws {
         let pretty = world.send("GET", "/v1/health/service/w?pretty").body
         let index = world.index("/v1/health/service/w") ?? 0
-        expect(index > 0)
+        expectGreaterThan(index, 0)
         let instances = world.world.cluster.agents[0].server!.store.checkServiceNodesForTest("w")
         var json = JSONWriter()
         json.array { json in for instance in instances { instance.write(to: &json) } }

@@ -12,7 +12,7 @@ struct KVEndpointTests {
     init() throws { world = try TestWorld(flags: ["-server", "-bootstrap", "-bind=127.0.0.1", "-data-dir=/data"]) }
 
     @Test func answer_isWithoutSpaces_whereNobodyAsksForThem() {
-        expect(world.text("PUT", "/v1/kv/a?flags=7", "x").text.hasPrefix("true"))
+        expect(world.text("PUT", "/v1/kv/a?flags=7", "x").text, hasPrefix: "true")
         let index = world.index("/v1/kv/a") ?? 0
         expectEqual(
             world.text("GET", "/v1/kv/a").text.filter { !$0.isWhitespace },
@@ -60,13 +60,13 @@ struct KVEndpointTests {
     @Test func lockDelay_refusesOtherSessions() {
         let holder = world.session(#"{"LockDelay":"5s"}"#)
         let other = world.session()
-        expect(world.text("PUT", "/v1/kv/l?acquire=" + holder, "1").text.hasPrefix("true"))
+        expect(world.text("PUT", "/v1/kv/l?acquire=" + holder, "1").text, hasPrefix: "true")
         _ = world.send("PUT", "/v1/session/destroy/" + holder)
         let before = world.index("/v1/kv/l")
-        expect(world.text("PUT", "/v1/kv/l?acquire=" + other, "2").text.hasPrefix("false"))
+        expect(world.text("PUT", "/v1/kv/l?acquire=" + other, "2").text, hasPrefix: "false")
         expectEqual(world.index("/v1/kv/l"), before)
         world.advance(by: .seconds(5))
-        expect(world.text("PUT", "/v1/kv/l?acquire=" + other, "2").text.hasPrefix("true"))
+        expect(world.text("PUT", "/v1/kv/l?acquire=" + other, "2").text, hasPrefix: "true")
     }
 
     @Test func namespaces_areEnterprises_butAMissingKeyIsSaidFirst() {
@@ -121,7 +121,8 @@ struct KVEndpointTests {
         // A change only makes Consul look again for absent keys that could be beside the changed one in its radix tree.
         for (query, expected) in zip(queries, [newest, index]) {
             let answer = try require(world.answer(to: query, within: .seconds(3))).0
-            expect(answer.status == .notFound && answer.headers[.consulIndex] == "\(expected)")
+            expectEqual(answer.status, .notFound)
+            expectEqual(answer.headers[.consulIndex], "\(expected)")
         }
     }
 }

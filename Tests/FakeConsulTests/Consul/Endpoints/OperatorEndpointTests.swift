@@ -19,8 +19,8 @@ struct OperatorEndpointTests {
         for agent in harness.cluster.agents {
             let answer = try require(harness.send("GET", "/v1/operator/raft/configuration", at: agent.name))
             expectEqual(answer.status, 200)
-            expect(answer.text.hasPrefix(#"{"Servers":[{"ID":"00000000-0000-0000-0000-000000000000","Node":"s1","#))
-            expect(answer.text.hasSuffix(#"}],"Index":0}"#))
+            expect(answer.text, hasPrefix: #"{"Servers":[{"ID":"00000000-0000-0000-0000-000000000000","Node":"s1","#)
+            expect(answer.text, hasSuffix: #"}],"Index":0}"#)
             expectEqual(answer.text.components(of: #""Leader":true"#), 1)
             expectEqual(answer.text.components(of: #""Voter":true"#), 3)
         }
@@ -35,7 +35,8 @@ struct OperatorEndpointTests {
         expectEqual(answer.text, #"{"Success":true}"#)
         let harness = harness
         _ = harness.advance(upTo: .seconds(2)) { target.isLeader }
-        expect(target.isLeader && !old.isLeader)
+        expect(target.isLeader)
+        expect(!old.isLeader)
     }
 
     @Test func transfer_isRefused_toAnUnknownServer() throws {
@@ -50,7 +51,8 @@ struct OperatorEndpointTests {
         let peer = follower
         let answer = try require(
             harness.send("DELETE", "/v1/operator/raft/peer?id=\(peer.identity.nodeID)", at: leader.name))
-        expect(answer.status == 200 && answer.text.isEmpty)
+        expectEqual(answer.status, 200)
+        expect(answer.text.isEmpty)
         expectEqual(leader.server?.raft.membership.latest.servers.count, 2)
         let unknown = try require(harness.send("DELETE", "/v1/operator/raft/peer?address=1.2.3.4:5", at: leader.name))
         expectEqual(unknown.status, 500)
@@ -61,10 +63,9 @@ struct OperatorEndpointTests {
         let answer = try require(harness.send("GET", "/v1/operator/autopilot/state", at: follower.name))
         expectEqual(answer.status, 200)
         expect(
-            answer.text.hasPrefix(
-                #"{"Healthy":true,"FailureTolerance":1,"OptimisticFailureTolerance":1,"Servers":{"#
-                    + #""00000000-0000-0000-0000-000000000000":{"ID":"00000000-0000-0000-0000-000000000000","Name":"s1","#
-            ))
+            answer.text,
+            hasPrefix: #"{"Healthy":true,"FailureTolerance":1,"OptimisticFailureTolerance":1,"Servers":{"#
+                + #""00000000-0000-0000-0000-000000000000":{"ID":"00000000-0000-0000-0000-000000000000","Name":"s1","#)
         expectEqual(answer.text.components(of: #""NodeType":"voter""#), 3)
     }
 
@@ -83,7 +84,7 @@ struct OperatorEndpointTests {
         expectEqual(leader.server?.raft.membership.latest.servers.count, 3)
         let health = try require(harness.send("GET", "/v1/operator/autopilot/health", at: leader.name))
         expectEqual(health.status, 429)
-        expect(health.text.contains(#""SerfStatus":"failed""#))
+        expect(health.text, contains: #""SerfStatus":"failed""#)
     }
 }
 

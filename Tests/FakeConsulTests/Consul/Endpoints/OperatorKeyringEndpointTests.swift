@@ -30,6 +30,7 @@ struct OperatorKeyringEndpointTests {
         ),
     ]) func answers_areConsuls(method: String, query: String, status: Int, text: String) {
         let answer = world.text(method, "/v1/operator/keyring" + query, method == "GET" ? "" : "{}")
-        expect(answer.status == status && answer.text == text)
+        expectEqual(answer.status, status)
+        expectEqual(answer.text, text)
     }
 }

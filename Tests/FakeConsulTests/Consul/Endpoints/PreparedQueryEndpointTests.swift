@@ -45,7 +45,7 @@ struct PreparedQueryEndpointTests {
         for count in 1...6 { register(String(repeating: "n", count: count)) }
         _ = create(#"{"Name":"q","Service":{"Service":"web"}}"#)
         let orders = Set((0..<10).map { _ in nodes("/v1/query/q/execute").joined(separator: " ") })
-        expect(orders.count > 3)
+        expectGreaterThan(orders.count, 3)
         expectEqual(nodes("/v1/query/q/execute?limit=2").count, 2)
         _ = create(#"{"Name":"near","Service":{"Service":"web","Near":"nnn"}}"#)
         _ = create(#"{"Name":"ip","Service":{"Service":"web","Near":"_ip"}}"#)
@@ -59,7 +59,7 @@ struct PreparedQueryEndpointTests {
         let nearest = (1...6).reversed().map { String(repeating: "n", count: $0) }
         expectEqual(nodes("/v1/query/q/execute?near=nnnnnn"), nearest)
         let answer = world.send("GET", "/v1/query/ip/execute?limit=1", headers: [("X-Forwarded-For", "10.0.0.4, x")])
-        expect(answer.text.contains("\"Node\": \"nnnn\""))
+        expect(answer.text, contains: "\"Node\": \"nnnn\"")
     }
 
     @Test(arguments: [
@@ -71,7 +71,8 @@ struct PreparedQueryEndpointTests {
         ("wait=x", 400, "Invalid wait time"),
     ]) func execute_refusesItsParameters(parameter: String, status: Int, text: String) {
         let answer = world.text("GET", "/v1/query/q/execute?" + parameter)
-        expect(answer.status == status && answer.text == text)
+        expectEqual(answer.status, status)
+        expectEqual(answer.text, text)
     }
 
     @Test func methods_areThoseOfEachPath() {
@@ -80,7 +81,8 @@ struct PreparedQueryEndpointTests {
             ("/v1/query/x/explain", "DELETE", "GET"),
         ] {
             let answer = world.send(method, path)
-            expect(answer.status.code == 405 && answer.headers[.allow] == allowed)
+            expectEqual(answer.status.code, 405)
+            expectEqual(answer.headers[.allow], allowed)
             expectEqual(answer.text, "method \(method) not allowed")
         }
         expectEqual(world.send("OPTIONS", "/v1/query/x/execute").headers[.allow], "OPTIONS,GET")
@@ -114,7 +116,7 @@ struct PreparedQueryEndpointTests {
         let id = world.submit("POST", "/v1/query", body: Array("null".utf8))
         expectEqual(world.hangUps[id], .emptyReply)
         let update = world.text("PUT", "/v1/query/x", "null").text
-        expect(update.hasPrefix("Prepared Query lookup failed: failed prepared"))
+        expect(update, hasPrefix: "Prepared Query lookup failed: failed prepared")
     }
 
     @Test func cachedResults_age_untilAClientWantsNewerOnes() {
@@ -124,7 +126,8 @@ struct PreparedQueryEndpointTests {
         register("nn")
         world.advance(by: .seconds(2))
         let old = world.send("GET", "/v1/query/q/execute?cached")
-        expect(old.headers[.cache] == "HIT" && old.headers[.age] == "2")
+        expectEqual(old.headers[.cache], "HIT")
+        expectEqual(old.headers[.age], "2")
         expectEqual(nodes("/v1/query/q/execute?cached"), ["n"])
         let new = world.send("GET", "/v1/query/q/execute?cached", headers: [("Cache-Control", "max-age=1")])
         expectEqual(new.headers[.cache], "MISS")

@@ -79,7 +79,7 @@ struct ServicePortsTests {
         ]
         for (release, member, place) in expected {
             let found = try world(release).text("PUT", "/v1/agent/service/register", #"{"Name":"web",\#(member)}"#).text
-            expect(found.hasSuffix("Go struct field " + place), found)
+            expect(found, hasSuffix: "Go struct field " + place, found)
         }
     }
 }

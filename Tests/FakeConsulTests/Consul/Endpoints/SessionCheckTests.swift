@@ -31,6 +31,6 @@ struct SessionCheckTests {
         _ type: String, _ release: String
     ) throws {
         let response = try world(type: type, release: release).text("PUT", "/v1/session/create", Self.session)
-        expect(response.text.hasSuffix("Check 'alive' is in critical state"), response.text)
+        expect(response.text, hasSuffix: "Check 'alive' is in critical state", response.text)
     }
 }

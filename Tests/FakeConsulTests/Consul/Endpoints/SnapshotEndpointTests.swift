@@ -19,11 +19,13 @@ struct SnapshotEndpointTests {
         let session = world.session(#"{"TTL":"10s","Behavior":"delete"}"#)
         _ = world.text("PUT", "/v1/kv/lock?acquire=\(session)", "1")
         let archive = world.send("GET", "/v1/snapshot")
-        expect(archive.status == .ok && archive.headers[.contentType] == "application/x-gzip")
+        expectEqual(archive.status, .ok)
+        expectEqual(archive.headers[.contentType], "application/x-gzip")
         _ = world.text("PUT", "/v1/session/destroy/" + session)
         _ = world.text("PUT", "/v1/kv/later", "2")
         let answer = world.send("PUT", "/v1/snapshot", body: archive.body)
-        expect(answer.status == .ok && answer.body.isEmpty)
+        expectEqual(answer.status, .ok)
+        expect(answer.body.isEmpty)
         expectEqual(keys(), ["lock"])
         _ = world.text("PUT", "/v1/kv/after", "3")
         world.advance(by: .seconds(25))
@@ -45,8 +47,9 @@ struct SnapshotEndpointTests {
         let start = world.now
         let next = try require(
             world.answer(to: world.submit("GET", "/v1/kv/a?raw&index=\(index)&wait=16s"), within: .seconds(20)))
-        expect(next.0.text == "1" && next.1 - start >= .seconds(16))
-        try expect(require(next.0.headers[.consulIndex].flatMap { UInt64($0) }) < require(UInt64(index)))
+        expectEqual(next.0.text, "1")
+        expectAtLeast(next.1 - start, .seconds(16))
+        try expectLessThan(require(next.0.headers[.consulIndex].flatMap { UInt64($0) }), require(UInt64(index)))
     }
 
     /// The streaming backend subscribes again, and goes on waiting for a change.
@@ -95,6 +98,7 @@ extension SnapshotEndpointTests {
         let after = ["/v1/agent/connect/ca/roots", "/v1/config/service-defaults/web", "/v1/query"].map {
             world.text("GET", $0).text
         }
-        expect(after == before && before[0].contains("BEGIN CERTIFICATE"))
+        expectEqual(after, before)
+        expect(before[0], contains: "BEGIN CERTIFICATE")
     }
 }

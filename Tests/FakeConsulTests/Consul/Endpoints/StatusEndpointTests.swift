@@ -12,7 +12,7 @@ struct StatusEndpointTests {
 
     @Test func leaderAndPeers_areAddresses() {
         expect(world.text("GET", "/v1/status/leader") == (200, "\"127.0.0.1:28300\""))
-        expect(world.text("GET", "/v1/status/peers").text.contains("127.0.0.1:28300"))
+        expect(world.text("GET", "/v1/status/peers").text, contains: "127.0.0.1:28300")
     }
 
     @Test func otherDatacenter_isUnknown() {

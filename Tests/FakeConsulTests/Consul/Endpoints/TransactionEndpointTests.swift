@@ -32,7 +32,7 @@ struct TransactionEndpointTests {
     @Test func emptyElements_areNotCounted() {
         let answer = transact(#"[{}, {}, {"KV":{"Verb":"get","Key":"no"}}]"#)
         expectEqual(answer.status, 409)
-        expect(answer.text.hasPrefix(#"{"Results":null,"Errors":[{"OpIndex":0,"What":"key\"no\"doesn'texist"}]"#))
+        expect(answer.text, hasPrefix: #"{"Results":null,"Errors":[{"OpIndex":0,"What":"key\"no\"doesn'texist"}]"#)
     }
 
     @Test func operations_areLimitedInNumber() {
@@ -76,13 +76,13 @@ struct TransactionEndpointTests {
                 + #"{"Check":{"Verb":"set","Check":{"Node":"n2","Name":"c","Status":"passing","ServiceID":"web","#
                 + #""Definition":"# + #"{"Interval":"10s","TimeoutDuration":5000000000}}}}]"#)
         expectEqual(answer.status, 200)
-        expect(answer.text.contains(#"{"Node":{"ID":"","Node":"n2","Address":"10.0.0.2","Datacenter":"dc1""#))
+        expect(answer.text, contains: #"{"Node":{"ID":"","Node":"n2","Address":"10.0.0.2","Datacenter":"dc1""#)
         expect(
-            answer.text.contains(
-                #"{"Service":{"ID":"web","Service":"web","Tags":null,"Address":"","Meta":null,"Port":80,"#))
-        expect(answer.text.contains(#""CheckID":"c","Name":"c","Status":"passing""#))
-        expect(answer.text.contains(#""ServiceName":"web""#))
-        expect(answer.text.contains(#""Definition":{"Interval":"10s","Timeout":"5s"}"#))
+            answer.text,
+            contains: #"{"Service":{"ID":"web","Service":"web","Tags":null,"Address":"","Meta":null,"Port":80,"#)
+        expect(answer.text, contains: #""CheckID":"c","Name":"c","Status":"passing""#)
+        expect(answer.text, contains: #""ServiceName":"web""#)
+        expect(answer.text, contains: #""Definition":{"Interval":"10s","Timeout":"5s"}"#)
     }
 
     /// Consul's handler panics, and Go ends the connection.

@@ -20,7 +20,8 @@ struct UIEndpointTests {
         let nodes = try world.json("/v1/internal/ui/nodes").elements
         expectEqual(nodes.map { $0["Node"]?.text }, ["n1", "n2", "node1"])
         expectEqual(nodes[0]["Meta"]?.canonical, #"{"a":"b","consul-version":"1.22.0"}"# as String?)
-        expect(nodes[1]["Meta"]?.isNull == true && nodes[1]["Services"]?.elements.isEmpty == true)
+        expectEqual(nodes[1]["Meta"]?.isNull, true)
+        expectEqual(nodes[1]["Services"]?.elements.isEmpty, true)
         // Nothing of it is kept.
         try expectEqual(world.json("/v1/catalog/node/n1")["Node"]?["Meta"]?.canonical, #"{"a":"b"}"#)
     }
@@ -30,12 +31,14 @@ struct UIEndpointTests {
         let found = try world.json("/v1/internal/ui/nodes?filter=Services.Service==web".encodedFilter)
         expectEqual(found.elements.map { $0["Node"]?.text }, ["n1"])
         let refused = world.text("GET", "/v1/internal/ui/nodes?filter=No==1".encodedFilter)
-        expect(refused.status == 500 && refused.text.contains("Selector \"No\" is not valid"))
+        expectEqual(refused.status, 500)
+        expect(refused.text, contains: "Selector \"No\" is not valid")
     }
 
     @Test func node_withoutName_isRefused() {
         let answer = world.text("GET", "/v1/internal/ui/node/")
-        expect(answer.status == 400 && answer.text == "Missing node name")
+        expectEqual(answer.status, 400)
+        expectEqual(answer.text, "Missing node name")
         expectEqual(world.text("GET", "/v1/internal/ui/node/node1?peer=p").status, 404)
     }
 
@@ -51,14 +54,17 @@ struct UIEndpointTests {
         expectEqual(services.map { $0["Name"]?.text }, ["consul", "nat", "side", "web"])
         expectEqual(services.dropFirst().first?["ConnectNative"]?.canonical, "true")
         let web = try require(services.last)
-        expect(web["InstanceCount"]?.integer == 0 && web["ChecksCritical"]?.integer == 1)
-        expect(web["ConnectedWithProxy"]?.canonical == "true" && web["TransparentProxy"]?.canonical == "true")
-        expect(web["Datacenter"]?.text == "" && web["Nodes"]?.isNull == true)
+        expectEqual(web["InstanceCount"]?.integer, 0)
+        expectEqual(web["ChecksCritical"]?.integer, 1)
+        expectEqual(web["ConnectedWithProxy"]?.canonical, "true")
+        expectEqual(web["TransparentProxy"]?.canonical, "true")
+        expectEqual(web["Datacenter"]?.text, "")
+        expectEqual(web["Nodes"]?.isNull, true)
     }
 
     @Test func overview_isMadeEveryNineSeconds() throws {
         world.advance(by: .seconds(8))
-        expect(world.text("GET", "/v1/internal/ui/catalog-overview").text.contains("\"Nodes\": null"))
+        expect(world.text("GET", "/v1/internal/ui/catalog-overview").text, contains: "\"Nodes\": null")
         world.advance(by: .seconds(1))
         register(#"{"Node":"n1","Address":"a","Check":{"CheckID":"c","Name":"n","Status":"warning"}}"#)
         try expectEqual(world.json("/v1/internal/ui/catalog-overview")["Nodes"]?.elements.first?["Total"]?.integer, 1)

@@ -23,7 +23,8 @@ struct UIMetricsEndpointTests {
                 ("X-Forwarded-For", "10.1.1.1"),
             ])
         let passed = try require(world.relayed.first)
-        expect(passed.id == id && world.isWaiting(id))
+        expectEqual(passed.id, id)
+        expect(world.isWaiting(id))
         expectEqual(passed.request.url.text, "http://prom:9090/base/api/v1/query?query=up%7B%7D")
         expectEqual(
             String(decoding: passed.request.bytes, as: UTF8.self),
@@ -39,9 +40,11 @@ struct UIMetricsEndpointTests {
         ])
         world.answerRelayed(Response(status: .unsupportedMediaType, headers: headers, body: Array("<a/>".utf8)))
         let (response, _) = try require(world.answer(to: id, within: .zero))
-        expect(response.status == .unsupportedMediaType && response.body == Array("<a/>".utf8))
+        expectEqual(response.status, .unsupportedMediaType)
+        expectEqual(response.body, Array("<a/>".utf8))
         expectEqual(response.headers.all(.contentType), ["application/xml"])
-        expect(response.headers[HTTPHeader("X-Own")] == "1" && response.headers[HTTPHeader("Keep-Alive")] == nil)
+        expectEqual(response.headers[HTTPHeader("X-Own")], "1")
+        expectNil(response.headers[HTTPHeader("Keep-Alive")])
         expectEqual(response.headers[.consulDefaultACLPolicy], "allow")
     }
 
@@ -50,7 +53,8 @@ struct UIMetricsEndpointTests {
         let id = world.submit("GET", "/v1/internal/ui/metrics-proxy/api")
         world.answerRelayed(nil)
         let (response, _) = try require(world.answer(to: id, within: .zero))
-        expect(response.status == .badGateway && response.body.isEmpty)
+        expectEqual(response.status, .badGateway)
+        expect(response.body.isEmpty)
     }
 
     @Test func answer_isDropped_whenTheClientHasHungUp() throws {
@@ -73,9 +77,11 @@ struct UIMetricsEndpointTests {
         let open = try Self.world(#"{"base_url":"http://prom:9090/base"}"#)
         for path in ["%252e%252e/other", "%25zz"] {
             let answer = open.text("GET", "/v1/internal/ui/metrics-proxy/\(path)")
-            expect(answer.status == 400 && answer.text == "Invalid path.", "\(path)")
+            expectEqual(answer.status, 400, "\(path)")
+            expectEqual(answer.text, "Invalid path.", "\(path)")
         }
-        expect(world.relayed.isEmpty && open.relayed.isEmpty)
+        expect(world.relayed.isEmpty)
+        expect(open.relayed.isEmpty)
     }
 
     @Test func tokenOfTheConfiguration_isNotUsed() throws {

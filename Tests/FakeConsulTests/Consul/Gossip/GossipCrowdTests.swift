@@ -26,7 +26,8 @@ struct GossipCrowdTests {
 
     @Test func news_growWithTheNumberOfMembers_andNotFaster() {
         let (few, many) = (pool(500), pool(1_000))
-        expect(few.news > 0 && many.news < few.news * 21 / 10)
+        expectGreaterThan(few.news, 0)
+        expectLessThan(many.news, few.news * 21 / 10)
         for member in [0, 2, 3, 999] {
             expectEqual(many.harness.pool.reached(from: member).count, 1_000)
             expectEqual(many.harness.pool.knownCount(by: member), 1_000)
@@ -49,7 +50,8 @@ struct GossipCrowdTests {
         expectEqual(harness.status(1, by: 100), .failed)
         expectEqual(harness.times(of: 1, .failed).count, 198)
         let times = harness.times(of: 150, .failed)
-        expect(times.count == 2 && times.allSatisfy { (5...15).contains($0) })
+        expectEqual(times.count, 2)
+        expect(times.allSatisfy { (5...15).contains($0) })
     }
 
     @Test func follower_seesTheDead_fromThenOn() {
@@ -75,7 +77,8 @@ struct GossipCrowdTests {
         expectEqual(harness.status(40, by: 20), .alive)
         harness.run(.seconds(60))
         let times = harness.times(of: 40, .failed, by: [0, 20])
-        expect(times.count == 2 && times[1] - times[0] <= 0.35)
+        expectEqual(times.count, 2)
+        expectAtMost(times[1] - times[0], 0.35)
         expectEqual(harness.status(40, by: 20), .failed)
         harness.run(.seconds(73 * 3600))
         expectEqual(harness.status(40, by: 20), Member.Status.none)
@@ -116,7 +119,8 @@ struct GossipCrowdTests {
         expectEqual(harness.status(20, by: 0), .alive)
         // The other one is refused, but sees the crowd all the same.
         harness.fact { $0.follow(21, at: $1) }
-        expect(harness.pool.participants[21].isRefused && harness.status(30, by: 21) == .alive)
+        expect(harness.pool.participants[21].isRefused)
+        expectEqual(harness.status(30, by: 21), .alive)
     }
 
     @Test(arguments: [false, true]) func massOutage_needsAsFewPasses_atAnySize(isPause: Bool) {

@@ -105,7 +105,7 @@ struct GossipDistributionTests {
         }
         expectEqual(reunion.count, Self.seeds.count)
         expect(reunion.agrees(with: (0.42, 5.48, 32.12)), "\(reunion.least) \(reunion.median) \(reunion.most)")
-        expect(reunion.most > 25, "\(reunion.most)")
+        expectGreaterThan(reunion.most, 25, "\(reunion.most)")
     }
 
     @Test func groups_areAlive_secondsAfterAPartitionHeals() {
@@ -132,8 +132,9 @@ struct GossipDistributionTests {
             pool.run(.seconds(60))
             return Array(pool.times(of: 0, .alive).suffix(1))
         }
-        expect(reunion.least > 0.2 && reunion.most < 36, "\(reunion.least) \(reunion.most)")
-        expect(reunion.median > 10, "\(reunion.median)")
+        expectGreaterThan(reunion.least, 0.2, "\(reunion.least) \(reunion.most)")
+        expectLessThan(reunion.most, 36, "\(reunion.least) \(reunion.most)")
+        expectGreaterThan(reunion.median, 10, "\(reunion.median)")
     }
 
     @Test func leavingMember_isSeenToLeave_andToHaveLeft() {

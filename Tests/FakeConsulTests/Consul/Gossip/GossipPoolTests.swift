@@ -17,7 +17,7 @@ struct GossipPoolTests {
 
     @Test func healthyPool_hasNothingToDo() {
         var pool = GossipHarness(100)
-        expect(pool.pool.nextDeadline == nil)
+        expectNil(pool.pool.nextDeadline)
         pool.run(.seconds(86_400))
         expect(pool.seen.isEmpty)
         expectEqual(pool.pool.members(seenBy: 99).count, 100)
@@ -30,7 +30,7 @@ struct GossipPoolTests {
             pool.run(.seconds(20))
             let times = pool.times(of: 7, .failed)
             try require(times.count == 19)
-            expect(times.max()! - times.min()! <= 0.4)
+            expectAtMost(times.max()! - times.min()!, 0.4)
         }
     }
 
@@ -54,7 +54,7 @@ struct GossipPoolTests {
         pool.split([])
         pool.run(.seconds(120))
         expect(pool.seen.isEmpty)
-        expect(pool.pool.nextDeadline == nil)
+        expectNil(pool.pool.nextDeadline)
     }
 
     @Test func contact_isTransitive() {
@@ -154,7 +154,7 @@ struct GossipPoolTests {
         expectEqual(pool.status(2, by: 0), .failed)
         pool.run(.seconds(2 * 86_400))
         expectEqual(pool.status(2, by: 0), .none)
-        expect(pool.pool.nextDeadline == nil)
+        expectNil(pool.pool.nextDeadline)
     }
 
     @Test func leftMember_comesBack_whenItStartsAgain() {

@@ -13,7 +13,7 @@ struct GossipTimingsTests {
 
     @Test(arguments: [(1, 0), (2, 0.693_147_180_6), (3, 1.098_612_288_7), (10, 2.302_585_093), (1000, 6.907_755_279)])
     func logarithm_isThatOfMathematics(value: Double, logarithm: Double) {
-        expect(abs(naturalLogarithm(value) - logarithm) < 1e-9)
+        expectLessThan(abs(naturalLogarithm(value) - logarithm), 1e-9)
     }
 
     private func seconds(_ timings: GossipTimings, probes: [Int], known: Int) -> Double {
@@ -27,7 +27,7 @@ struct GossipTimingsTests {
 
     @Test func suspicion_isLonger_whenFewConfirmIt() {
         expectEqual(seconds(.lan, probes: [0], known: 6), 24)
-        expect(abs(seconds(.lan, probes: [0, 300], known: 6) - 11.381) < 0.001)
+        expectLessThan(abs(seconds(.lan, probes: [0, 300], known: 6) - 11.381), 0.001)
     }
 
     @Test func confirmation_countsWhenItComes() { expectEqual(seconds(.lan, probes: [0, 100, 5000], known: 6), 5) }

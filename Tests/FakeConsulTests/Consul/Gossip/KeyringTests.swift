@@ -13,14 +13,14 @@ struct KeyringTests {
         var ring = Keyring(primary: first)
         expectEqual(ring.carryOut(.install([1, 2])), "key size must be 16, 24 or 32 bytes")
         expectEqual(ring.carryOut(.use(second)), "Requested key is not in the keyring")
-        expect(ring.carryOut(.install(second)) == nil)
-        expect(ring.carryOut(.install(second)) == nil)
+        expectNil(ring.carryOut(.install(second)))
+        expectNil(ring.carryOut(.install(second)))
         expectEqual(ring.keys, [first, second])
-        expect(ring.carryOut(.use(second)) == nil)
+        expectNil(ring.carryOut(.use(second)))
         expectEqual(ring.keys, [second, first])
         expectEqual(ring.carryOut(.remove(second)), "Removing the primary key is not allowed")
-        expect(ring.carryOut(.remove(first)) == nil)
-        expect(ring.carryOut(.remove(first)) == nil)
+        expectNil(ring.carryOut(.remove(first)))
+        expectNil(ring.carryOut(.remove(first)))
         expectEqual(ring.keys, [second])
     }
 
@@ -29,7 +29,7 @@ struct KeyringTests {
         _ = ring.carryOut(.install(second))
         expectEqual(Keyring(file: ring.file), ring)
         for text in ["", "[]", "{}", "[1]", #"["x"]"#, #"["AAAA"]"#, "[null]"] {
-            expect(Keyring(file: Array(text.utf8)) == nil)
+            expectNil(Keyring(file: Array(text.utf8)))
         }
     }
 
@@ -40,7 +40,8 @@ struct KeyringTests {
         response.summarize(answers: 1)
         expectEqual(response.keys.pairs.map(\.value), [1])
         expectEqual(response.error, "1/3 nodes reported success")
-        expect(response.gather(.install(second), from: "a", &ring) && ring?.keys == [first, second])
+        expect(response.gather(.install(second), from: "a", &ring))
+        expectEqual(ring?.keys, [first, second])
         expect(!response.gather(.install(second), from: "b", &none))
         response.summarize(answers: 3)
         expectEqual(response.problems.last, "b: No keyring to modify (encryption not enabled)")
@@ -54,8 +55,9 @@ struct KeyringTests {
             try .deployed([("n0", client + #","server":true,"bootstrap_expect":1"#), ("n1", client), ("n2", client)]))
         harness.advance(by: .seconds(20))
         let list = harness.send("GET", "/v1/operator/keyring", at: "n1")
-        expect(list?.text.contains("\"\(key)\":3") == true && list?.text.contains("\"NumNodes\":3") == true)
-        expect(list?.after ?? .zero < .seconds(1))
+        expectEqual(list?.text.contains("\"\(key)\":3"), true)
+        expectEqual(list?.text.contains("\"NumNodes\":3"), true)
+        expectLessThan(list?.after ?? .zero, .seconds(1))
         let other = Base64.standard.encode(second)
         let installed = harness.send("POST", "/v1/operator/keyring", #"{"Key":"\#(other)"}"#, at: "n0")
         expectEqual(installed?.status, 200)
@@ -67,7 +69,8 @@ struct KeyringTests {
         harness.advance(by: .seconds(5))
         harness.cluster.freeze(harness["n2"])
         let silent = harness.send("GET", "/v1/operator/keyring", at: "n0")
-        expect(silent?.status == 500 && silent?.after ?? .zero > .seconds(3))
+        expectEqual(silent?.status, 500)
+        expectGreaterThan(silent?.after ?? .zero, .seconds(3))
         expectEqual(silent?.text, "1 error occurred:\n\t* dc1 (LAN) error: 2/3 nodes reported success\n\n")
     }
 }

@@ -16,16 +16,21 @@ struct MetricsFilterTests {
 
     @Test func longestPrefix_wins() {
         let filter = filter(["consul.kvs.apply"], ["consul.kvs", "consul.raft."])
-        expect(filter.allows("kvs.apply") && !filter.allows("kvs.other") && filter.allows("raft"))
-        expect(!filter.allows("raft.apply") && filter.allows("serf.member"))
+        expect(filter.allows("kvs.apply"))
+        expect(!filter.allows("kvs.other"))
+        expect(filter.allows("raft"))
+        expect(!filter.allows("raft.apply"))
+        expect(filter.allows("serf.member"))
         expect(!self.filter(["consul.a"], ["consul.a"]).allows("a"))
     }
 
     @Test func filterDefault_applies_withoutAMatchingRule() {
         let filter = filter(["consul.kvs"], [], standard: false)
-        expect(filter.allows("kvs.apply") && !filter.allows("raft.apply"))
+        expect(filter.allows("kvs.apply"))
+        expect(!filter.allows("raft.apply"))
         // A rule may be shorter than the service's own prefix, and need not begin with it.
-        expect(!self.filter([], ["con"]).allows("raft.apply") && self.filter([], ["other.raft"]).allows("raft"))
+        expect(!self.filter([], ["con"]).allows("raft.apply"))
+        expect(self.filter([], ["other.raft"]).allows("raft"))
         expect(!self.filter([], [""]).allows("raft"))
     }
 
@@ -47,8 +52,10 @@ struct MetricsFilterTests {
         _ = world.ask("none.service.consul")
         world.advance(by: .seconds(10))
         let text = String(decoding: world.send("GET", "/v1/agent/metrics").body, as: UTF8.self)
-        expect(text.contains("\"consul.dns.query\"") && text.contains(".session_ttl.active\""))
-        expect(!text.contains("\"consul.session_ttl.active\"") && !text.contains(".consul.state."))
+        expect(text, contains: "\"consul.dns.query\"")
+        expect(text, contains: ".session_ttl.active\"")
+        expect(!text.contains("\"consul.session_ttl.active\""))
+        expect(!text.contains(".consul.state."))
     }
 
     @Test func configuration_leavesMetricsOut() throws {
@@ -56,8 +63,10 @@ struct MetricsFilterTests {
             json: #"{"telemetry":{"prefix_filter":["-consul.api","-consul.members"],"disable_hostname":true}}"#)
         _ = world.send("GET", "/v1/kv/a")
         let text = String(decoding: world.send("GET", "/v1/agent/metrics").body, as: UTF8.self)
-        expect(!text.contains("consul.api.http") && !text.contains("\"consul.members."))
-        expect(text.contains("consul.rpc.query") && text.contains("consul.session_ttl.active"))
+        expect(!text.contains("consul.api.http"))
+        expect(!text.contains("\"consul.members."))
+        expect(text, contains: "consul.rpc.query")
+        expect(text, contains: "consul.session_ttl.active")
         let agent = world.world.cluster.agents[0]
         var configuration = agent.configuration
         configuration.telemetry.blockedPrefixes = ["consul.rpc"]
@@ -65,6 +74,6 @@ struct MetricsFilterTests {
         _ = world.send("GET", "/v1/kv/a")
         world.advance(by: .seconds(10))
         let later = String(decoding: world.send("GET", "/v1/agent/metrics").body, as: UTF8.self)
-        expect(later.contains("consul.api.http"))
+        expect(later, contains: "consul.api.http")
     }
 }

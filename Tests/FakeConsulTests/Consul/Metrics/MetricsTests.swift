@@ -20,15 +20,16 @@ struct MetricsTests {
         metrics.count(.clientRPC, by: 2, at: start + .seconds(11))
         expectEqual(sum(metrics, at: start + .seconds(12)), 1)
         expectEqual(sum(metrics, at: start + .seconds(20)), 2)
-        expect(sum(metrics, at: start + .seconds(45)) == nil)
+        expectNil(sum(metrics, at: start + .seconds(45)))
     }
 
     @Test func aggregate_hasGoMetricsNumbers() {
         var aggregate = MetricsAggregate()
         for value in [1.0, 2, 3, 4] { aggregate.add(value) }
         expectEqual(aggregate.mean, 2.5)
-        expect(abs(aggregate.standardDeviation - 1.2909944487358056) < 1e-12)
-        expect(aggregate.least == 1 && aggregate.most == 4)
+        expectLessThan(abs(aggregate.standardDeviation - 1.2909944487358056), 1e-12)
+        expectEqual(aggregate.least, 1)
+        expectEqual(aggregate.most, 4)
     }
 
     @Test func summary_isWrittenInConsulsOrder() {
@@ -81,8 +82,10 @@ struct MetricsTests {
             return metrics.all[0].samples(at: start)
         }
         let first = values(seed: 1)
-        expect(first == values(seed: 1) && first != values(seed: 2))
-        expect(first.allSatisfy { $0 > 100 && $0 < 110 } && Set(first).count > 40)
+        expectEqual(first, values(seed: 1))
+        expectNotEqual(first, values(seed: 2))
+        expect(first.allSatisfy { $0 > 100 && $0 < 110 })
+        expectGreaterThan(Set(first).count, 40)
     }
 }
 
@@ -109,7 +112,8 @@ struct MetricsTableTests {
         for metric in Metric.all {
             let labels = Array(metric.labels.dropLast(metric.labels.last == "reason" ? 1 : 0))
             expectEqual(labels, labels.sorted(), "\(metric.name)")
-            expect(!metric.help.isEmpty && !metric.help.hasSuffix("."), "\(metric.name)")
+            expect(!metric.help.isEmpty, "\(metric.name)")
+            expect(!metric.help.hasSuffix("."), "\(metric.name)")
         }
     }
 }
@@ -129,20 +133,21 @@ struct MetricsPrometheusTests {
     @Test func summaries_haveQuantilesOfTheLastTenSeconds() {
         let key = MetricsKey(.apiHTTP, ["GET", "v1_kv_"])
         let text = text(key, 2)
-        expect(text.contains("# TYPE consul_api_http summary\nconsul_api_http{quantile=\"0.5\"} NaN\n"))
-        expect(text.contains(#"consul_api_http{method="GET",path="v1_kv_",quantile="0.99"} 2"#))
-        expect(text.contains(#"consul_api_http_count{method="GET",path="v1_kv_"} 1"#))
-        expect(self.text(key, 2, after: .seconds(20)).contains(#"path="v1_kv_",quantile="0.5"} NaN"#))
+        expect(text, contains: "# TYPE consul_api_http summary\nconsul_api_http{quantile=\"0.5\"} NaN\n")
+        expect(text, contains: #"consul_api_http{method="GET",path="v1_kv_",quantile="0.99"} 2"#)
+        expect(text, contains: #"consul_api_http_count{method="GET",path="v1_kv_"} 1"#)
+        expect(self.text(key, 2, after: .seconds(20)), contains: #"path="v1_kv_",quantile="0.5"} NaN"#)
     }
 
     @Test func counters_replaceTheirDeclaredZero_andMayHaveAnOldName() {
         let text = text(MetricsKey(.cacheBypass), 3)
-        expect(text.contains("\nconsul_cache_bypass 3\n") && text.contains("\nconsul_consul_cache_bypass 3\n"))
+        expect(text, contains: "\nconsul_cache_bypass 3\n")
+        expect(text, contains: "\nconsul_consul_cache_bypass 3\n")
         expect(!text.contains(" 0\n"))
     }
 
     @Test func labels_areEscaped() {
-        expect(text(MetricsKey(.healthQuery, ["service", "a\"\\\n"]), 1).contains(#"{service="a\"\\\n"} 1"#))
+        expect(text(MetricsKey(.healthQuery, ["service", "a\"\\\n"]), 1), contains: #"{service="a\"\\\n"} 1"#)
     }
 
     /// The name is the machine's, not the node's.
@@ -150,12 +155,15 @@ struct MetricsPrometheusTests {
         let world = try TestWorld(json: #"{"node_name": "vm", "telemetry": {"prometheus_retention_time": "1m"}}"#)
         world.advance(by: .seconds(20))
         let scrape = world.scrape
-        expect(scrape["consul_node1_server_isLeader"] == 1 && scrape["consul_server_isLeader"] == 0)
-        expect(scrape["consul_node1_autopilot_healthy"] == 1 && scrape["consul_autopilot_healthy"] == 0)
+        expectEqual(scrape["consul_node1_server_isLeader"], 1)
+        expectEqual(scrape["consul_server_isLeader"], 0)
+        expectEqual(scrape["consul_node1_autopilot_healthy"], 1)
+        expectEqual(scrape["consul_autopilot_healthy"], 0)
         // Raft says how many peers it has only when that changes.
         expectEqual(scrape["consul_node1_raft_peers"], 1)
         world.advance(by: .seconds(60))
         let later = world.scrape
-        expect(later["consul_node1_raft_peers"] == nil && later["consul_node1_server_isLeader"] == 1)
+        expectNil(later["consul_node1_raft_peers"])
+        expectEqual(later["consul_node1_server_isLeader"], 1)
     }
 }

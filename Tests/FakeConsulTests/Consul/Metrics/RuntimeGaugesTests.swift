@@ -16,11 +16,15 @@ struct RuntimeGaugesTests {
             as [KeyPath<RuntimeGauges, Int> & Sendable]) func gauge_followsStateRequestsAndTime(
             _ gauge: KeyPath<RuntimeGauges, Int> & Sendable
         )
-    { expect(Self.gauges(0, 0, .zero)[keyPath: gauge] < Self.gauges(100_000, 50, .seconds(1200))[keyPath: gauge]) }
+    {
+        expectLessThan(
+            Self.gauges(0, 0, .zero)[keyPath: gauge], Self.gauges(100_000, 50, .seconds(1200))[keyPath: gauge])
+    }
 
     @Test func collections_comeEveryTwoMinutes() {
         let busy = Self.gauges(100_000, 50, .seconds(1230))
-        expect(busy.collections == 14 && busy.lastCollection == Instant(nanoseconds: 0) + .seconds(1200))
-        expect(busy.mallocs > busy.frees)
+        expectEqual(busy.collections, 14)
+        expectEqual(busy.lastCollection, Instant(nanoseconds: 0) + .seconds(1200))
+        expectGreaterThan(busy.mallocs, busy.frees)
     }
 }

@@ -15,9 +15,9 @@ struct AgentServiceViewTests {
         let first = hash()
         expectEqual(first, hash("dc2"))
         // Its struct has a field more.
-        expect(first != hash("dc1", .v1_16))
+        expectNotEqual(first, hash("dc1", .v1_16))
         service.port = 2
-        expect(first != hash())
+        expectNotEqual(first, hash())
     }
 
     /// The hashes are those of mitchellh/hashstructure for the same `api.AgentService`.

@@ -78,6 +78,6 @@ struct CentralConfigTests {
     @Test func servicesThatAreNoProxies_areLeftAlone() throws {
         world.write("/v1/config", #"{"Kind":"proxy-defaults","Name":"global","Config":{"a":1}}"#)
         registerSidecar()
-        try expect(world.json("/v1/agent/service/web")["Proxy"] == nil)
+        try expectNil(world.json("/v1/agent/service/web")["Proxy"])
     }
 }

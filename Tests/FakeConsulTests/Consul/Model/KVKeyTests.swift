@@ -9,15 +9,15 @@ struct KVKeyTests {
     @Test func order_isThatOfBytes_whateverTheTextMeans() {
         let keys: [KVKey] = ["", "a", "a/b", "ab", "b", "z", "\u{e9}"]
         expectEqual(keys.shuffledBySteps().sorted(), keys)
-        expect(KVKey([0x7f]) < KVKey([0x80]))
-        expect(KVKey([1, 2, 3, 4, 5, 6, 7, 8, 9]) < KVKey([1, 2, 3, 4, 5, 6, 7, 8, 10]))
-        expect(KVKey([1, 2, 3, 4, 5, 6, 7, 9]) > KVKey([1, 2, 3, 4, 5, 6, 7, 8, 10]))
+        expectLessThan(KVKey([0x7f]), KVKey([0x80]))
+        expectLessThan(KVKey([1, 2, 3, 4, 5, 6, 7, 8, 9]), KVKey([1, 2, 3, 4, 5, 6, 7, 8, 10]))
+        expectGreaterThan(KVKey([1, 2, 3, 4, 5, 6, 7, 9]), KVKey([1, 2, 3, 4, 5, 6, 7, 8, 10]))
     }
 
     @Test func equality_isThatOfBytes() {
         let composed = KVKey("caf\u{e9}")
         let decomposed = KVKey("cafe\u{301}")
-        expect(composed != decomposed)
+        expectNotEqual(composed, decomposed)
         expectEqual(composed.text, decomposed.text)
         expectEqual(Set([composed, decomposed, KVKey("caf\u{e9}")]).count, 2)
     }
@@ -28,9 +28,9 @@ struct KVKeyTests {
         let b = KVKey(shared + [2, 7, 7, 7, 7, 7, 7, 7, 7, 7])
         expectEqual(a.commonPrefixLength(with: b), length)
         expectEqual(KVKey(shared).commonPrefixLength(with: a), length)
-        expect(a.hasPrefix(KVKey(shared)))
+        expect(a, hasPrefix: KVKey(shared))
         expect(!KVKey(shared).hasPrefix(a))
-        expect(a < b)
+        expectLessThan(a, b)
     }
 
     @Test func text_replacesBrokenUTF8() { expectEqual(KVKey([0x61, 0xff, 0x62]).text, "a\u{fffd}b") }

@@ -18,7 +18,7 @@ struct MetadataTests {
     @Test func limits_areConsuls() {
         var meta = StringMap()
         for index in 0..<64 { meta["k\(index)"] = String(repeating: "v", count: 512) }
-        expect(Metadata.refusal(ofNode: meta) == nil)
+        expectNil(Metadata.refusal(ofNode: meta))
         meta["one"] = "more"
         expectEqual(Metadata.refusal(ofNode: meta), "Node metadata cannot contain more than 64 key/value pairs")
         let long = String(repeating: "v", count: 513)
@@ -26,9 +26,9 @@ struct MetadataTests {
     }
 
     @Test func reservedKeys_areForAgentsAndMeshGateways() {
-        expect(Metadata.refusal(ofNode: ["consul-x": ""], allowsReserved: true) == nil)
+        expectNil(Metadata.refusal(ofNode: ["consul-x": ""], allowsReserved: true))
         let meta: StringMap = ["consul-wan-federation": "1"]
-        expect(Metadata.refusal(ofService: meta, kind: .meshGateway) == nil)
+        expectNil(Metadata.refusal(ofService: meta, kind: .meshGateway))
         expect(Metadata.refusal(ofService: meta, kind: .typical) != nil)
     }
 }

@@ -17,7 +17,7 @@ struct NodeServiceTests {
                 + #""PeerName":"","CreateIndex":0,"ModifyIndex":0}"#)
         var json = JSONWriter()
         service.writeAsStored(to: &json)
-        expect(String(decoding: json.bytes, as: UTF8.self).contains(#""Tags":null"#))
+        expect(String(decoding: json.bytes, as: UTF8.self), contains: #""Tags":null"#)
     }
 
     @Test func json_hasConsulsOrder() {
@@ -45,8 +45,11 @@ struct NodeServiceTests {
             #"{"id":"p","SERVICE":"web-proxy","Kind":"connect-proxy","Proxy":{"destination_service_name":"web","#
                 + #""mesh_gateway":{"Mode":"local"},"transparent_proxy":{"DialedDirectly":true},"#
                 + #""Upstreams":[{"destination_name":"db","local_bind_port":9191,"Config":{"b":1,"a":2,"b":3}}]}}"#)
-        expect(service.id == "p" && service.name == "web-proxy" && service.kind == .connectProxy)
-        expect(service.proxy.destinationServiceName == "web" && service.proxy.meshGatewayMode == "local")
+        expectEqual(service.id, "p")
+        expectEqual(service.name, "web-proxy")
+        expectEqual(service.kind, .connectProxy)
+        expectEqual(service.proxy.destinationServiceName, "web")
+        expectEqual(service.proxy.meshGatewayMode, "local")
         expect(service.proxy.transparentProxy.dialedDirectly)
         expectEqual(service.proxy.upstreams.first?.destinationName, "db")
         expectEqual(
@@ -71,6 +74,7 @@ struct NodeServiceTests {
         other.tags = nil
         expect(service.isSame(as: other))
         other.socketPath = "/s"
-        expect(!service.isSame(as: other) && service.hasSameCatalogFields(as: other))
+        expect(!service.isSame(as: other))
+        expect(service.hasSameCatalogFields(as: other))
     }
 }

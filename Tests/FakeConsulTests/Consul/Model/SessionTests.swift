@@ -32,6 +32,6 @@ struct SessionTests {
 
     @Test func ttl_isNil_whenZero() {
         expectEqual(Session(id: "1", node: "n", ttl: "10s").ttlDuration, .seconds(10))
-        for text in ["", "0", "0s", "0h"] { expect(Session(id: "1", node: "n", ttl: text).ttlDuration == nil) }
+        for text in ["", "0", "0s", "0h"] { expectNil(Session(id: "1", node: "n", ttl: text).ttlDuration) }
     }
 }

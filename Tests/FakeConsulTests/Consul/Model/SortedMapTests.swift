@@ -9,21 +9,24 @@ struct SortedMapTests {
     @Test func keys_areInTheOrderOfTheirBytes() {
         let map: StringMap = ["b": "1", "a": "2", "B": "3", "é": "4", "ab": "5"]
         expectEqual(map.keys, ["B", "a", "ab", "b", "é"])
-        expect(map["ab"] == "5" && map["c"] == nil)
+        expectEqual(map["ab"], "5")
+        expectNil(map["c"])
         expectEqual(StringMap(["b": "1", "a": "2"]).keys, ["a", "b"])
     }
 
     @Test func canonicallyEquivalentKeys_areTwo() {
         var map: StringMap = ["\u{e9}": "composed"]
         map["e\u{301}"] = "decomposed"
-        expect(map.count == 2 && map["\u{e9}"] == "composed")
+        expectEqual(map.count, 2)
+        expectEqual(map["\u{e9}"], "composed")
         let other: StringMap = ["e\u{301}": "composed", "\u{e9}": "decomposed"]
-        expect(map != other)
+        expectNotEqual(map, other)
     }
 
     @Test func setting_replacesAndRemoves() {
         var map: StringMap = ["a": "1", "a": "2"]
-        expect(map["a"] == "2" && map.count == 1)
+        expectEqual(map["a"], "2")
+        expectEqual(map.count, 1)
         map["a"] = nil
         map["none"] = nil
         expect(map.isEmpty)
@@ -31,8 +34,10 @@ struct SortedMapTests {
 
     @Test func filter_holdsIfEveryPairIsThere() {
         let map: StringMap = ["os": "linux", "rack": "r1"]
-        expect(map.satisfies([("os", "linux"), ("rack", "r1")]) && map.satisfies([]))
-        expect(!map.satisfies([("os", "bsd")]) && !map.satisfies([("zone", "")]))
+        expect(map.satisfies([("os", "linux"), ("rack", "r1")]))
+        expect(map.satisfies([]))
+        expect(!map.satisfies([("os", "bsd")]))
+        expect(!map.satisfies([("zone", "")]))
     }
 
     @Test func pairs_areSorted_andTheLastOfOneKeyCounts() {

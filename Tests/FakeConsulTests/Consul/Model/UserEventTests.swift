@@ -22,7 +22,7 @@ struct UserEventTests {
         event.tagFilter = "a"
         expectEqual(event.refusal, "Cannot provide tag filter without service filter")
         expectEqual(UserEvent(name: "").refusal, "User event missing name")
-        expect(UserEvent(name: "e").refusal == nil)
+        expectNil(UserEvent(name: "e").refusal)
     }
 
     @Test func filters_pickNodeServiceAndTag() {
@@ -49,9 +49,13 @@ struct UserEventTests {
         }
         let before = "user event exceeds configured limit of 512 bytes before encoding"
         let after = "encoded user event exceeds configured limit of 512 bytes after encoding"
-        expect(refusal(0) == nil && refusal(400) == nil)
-        expect(refusal(414) == nil && refusal(414, at: 200) == after)
-        expect(refusal(415) == after && refusal(444) == after)
-        expect(refusal(445) == before && refusal(10_000) == before)
+        expectNil(refusal(0))
+        expectNil(refusal(400))
+        expectNil(refusal(414))
+        expectEqual(refusal(414, at: 200), after)
+        expectEqual(refusal(415), after)
+        expectEqual(refusal(444), after)
+        expectEqual(refusal(445), before)
+        expectEqual(refusal(10_000), before)
     }
 }

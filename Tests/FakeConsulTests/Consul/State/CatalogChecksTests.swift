@@ -18,7 +18,8 @@ struct CatalogChecksTests {
 
     @Test func check_takesNameAndTagsFromItsService_andIsCriticalByDefault() {
         catalog.check(6, "c", on: "n1", service: "web1", status: HealthStatus(""))
-        expect(check("c")?.serviceName == "web" && check("c")?.serviceTags == ["a"])
+        expectEqual(check("c")?.serviceName, "web")
+        expectEqual(check("c")?.serviceTags, ["a"])
         expectEqual(check("c")?.status, .critical)
     }
 
@@ -29,29 +30,36 @@ struct CatalogChecksTests {
         expect(catalog.touched().isEmpty)
         catalog.check(8, "c", on: "n1", service: "web1", output: "y")
         expectEqual(check("c")?.indexes, RaftIndexes(create: 6, modify: 8))
-        expect(catalog.checksIndex() == 8 && catalog.healthIndex("web") == 8)
+        expectEqual(catalog.checksIndex(), 8)
+        expectEqual(catalog.healthIndex("web"), 8)
     }
 
     @Test func servicesCheck_concernsItsServiceOnly() {
         catalog.check(6, "c", on: "n1", service: "web1")
-        expect(catalog.healthIndex("web") == 6 && catalog.healthIndex("db") == 5)
-        expect(catalog.servicesIndex() == 5 && catalog.nodesIndex() == 5 && catalog.index(ofNode: "n1") == 5)
+        expectEqual(catalog.healthIndex("web"), 6)
+        expectEqual(catalog.healthIndex("db"), 5)
+        expectEqual(catalog.servicesIndex(), 5)
+        expectEqual(catalog.nodesIndex(), 5)
+        expectEqual(catalog.index(ofNode: "n1"), 5)
         let touched = catalog.touched()
         expect(
             touched.isSuperset(of: [
                 .service("web"), .record(.checksByService, CatalogKey.of("web")),
                 .record(.checksByNode, CatalogKey.of("n1")), .record(.checksByStatus, CatalogKey.of("passing")),
             ]))
-        expect(
-            !touched.contains(.instances("web")) && !touched.contains(.service("db")) && !touched.contains(.node("n1")))
+        expect(!touched.contains(.instances("web")))
+        expect(!touched.contains(.service("db")))
+        expect(!touched.contains(.node("n1")))
     }
 
     @Test func nodesCheck_concernsEveryServiceOnIt() {
         catalog.check(6, "serfHealth", on: "n1")
-        expect(catalog.healthIndex("web") == 6 && catalog.healthIndex("db") == 6)
+        expectEqual(catalog.healthIndex("web"), 6)
+        expectEqual(catalog.healthIndex("db"), 6)
         catalog.deregister(7, "n1", check: "SERFhealth")
-        expect(check("serfHealth") == nil)
-        expect(catalog.healthIndex("web") == 7 && catalog.servicesIndex() == 7)
+        expectNil(check("serfHealth"))
+        expectEqual(catalog.healthIndex("web"), 7)
+        expectEqual(catalog.servicesIndex(), 7)
     }
 
     @Test func check_needsItsNodeAndItsService() {
@@ -70,7 +78,8 @@ struct CatalogChecksTests {
         catalog.check(6, "c", on: "n1", service: "web1")
         catalog.check(7, "serfHealth", on: "n1")
         catalog.deregister(8, "n1", service: "web1")
-        expect(check("c") == nil && check("serfHealth") != nil)
+        expectNil(check("c"))
+        expect(check("serfHealth") != nil)
     }
 
     @Test func checks_areListedByStateNodeAndService() {
@@ -82,14 +91,19 @@ struct CatalogChecksTests {
         let state = { (name: String) in
             catalog.read { catalog.store.catalog.checks(inState: name, watch: &$0).value.map(\.value.id) }
         }
-        expect(state("warning") == ["z", "a", "b"] && state("WARNING") == ["z", "a", "b"])
-        expect(state("any") == ["p", "z", "a", "b"] && state("critical").isEmpty)
+        expectEqual(state("warning"), ["z", "a", "b"])
+        expectEqual(state("WARNING"), ["z", "a", "b"])
+        expectEqual(state("any"), ["p", "z", "a", "b"])
+        expect(state("critical").isEmpty)
         let ofNode = catalog.read { catalog.store.catalog.nodeChecks("N1", watch: &$0) }
-        expect(ofNode.value.map(\.value.id) == ["a", "b"] && ofNode.index == 10)
+        expectEqual(ofNode.value.map(\.value.id), ["a", "b"])
+        expectEqual(ofNode.index, 10)
         let ofService = catalog.read { catalog.store.catalog.serviceChecks("web", watch: &$0) }
-        expect(ofService.value.map(\.value.id) == ["b"] && ofService.index == 10)
+        expectEqual(ofService.value.map(\.value.id), ["b"])
+        expectEqual(ofService.index, 10)
         let narrowed = catalog.read { catalog.store.catalog.serviceChecks("web", meta: [("k", "v")], watch: &$0) }
-        expect(narrowed.value.isEmpty && narrowed.index == 8)
+        expect(narrowed.value.isEmpty)
+        expectEqual(narrowed.index, 8)
     }
 
     @Test func health_hasTheNodesChecksFirst_andIsRenderedAnewAfterAChange() {

@@ -37,8 +37,8 @@ struct CatalogNodesTests {
     @Test func rename_movesTheNodeAndDropsWhatWasOnIt() {
         catalog.node(3, "n1", id: id)
         catalog.service(4, "web", on: "n1")
-        expect(catalog.node(5, "n2", id: id).refusal == nil)
-        expect(node("n1") == nil)
+        expectNil(catalog.node(5, "n2", id: id).refusal)
+        expectNil(node("n1"))
         expectEqual(node("n2")?.indexes, RaftIndexes(create: 3, modify: 5))
         expect(catalog.store.catalog.services.isEmpty)
         expectEqual(catalog.store.catalog.node(id: id)?.value.name, "n2")
@@ -54,14 +54,14 @@ struct CatalogNodesTests {
             "failed inserting node: Error while renaming Node ID: \"\(other)\": Node name n1 is reserved by " + "node "
                 + "\(id) with name n1 (10.0.0.1)")
         catalog.check(6, "serfHealth", on: "n1", status: .critical)
-        expect(catalog.node(7, "n1", id: other, address: "10.0.0.2").refusal == nil)
+        expectNil(catalog.node(7, "n1", id: other, address: "10.0.0.2").refusal)
         expectEqual(node("n1")?.id, other)
     }
 
     @Test func nameWithoutID_isTakenOver() {
         catalog.node(3, "n1")
         catalog.check(4, "serfHealth", on: "n1")
-        expect(catalog.node(5, "n1", id: id).refusal == nil)
+        expectNil(catalog.node(5, "n1", id: id).refusal)
         expectEqual(node("n1")?.indexes, RaftIndexes(create: 3, modify: 5))
     }
 
@@ -85,8 +85,8 @@ struct CatalogNodesTests {
         }
         expectEqual(found("abcd"), "n1")
         expectEqual(found("ABCDE"), "n1")
-        expect(found("ab") == nil)
-        expect(found("xyz") == nil)
+        expectNil(found("ab"))
+        expectNil(found("xyz"))
         expectEqual(found("abcdef00-0000-0000-0000-000000000000"), "n1")
     }
 
@@ -96,11 +96,17 @@ struct CatalogNodesTests {
         catalog.check(5, "c", on: "n1", service: "web")
         catalog.check(6, "nc", on: "n1")
         catalog.deregister(7, "N1")
-        expect(catalog.store.catalog.nodes.isEmpty && catalog.store.catalog.services.isEmpty)
-        expect(catalog.store.catalog.checks.isEmpty && catalog.store.catalog.checksByStatus.isEmpty)
-        expect(catalog.store.catalog.checksByService.isEmpty && catalog.store.catalog.checksByServiceName.isEmpty)
-        expect(catalog.nodesIndex() == 7 && catalog.servicesIndex() == 7 && catalog.checksIndex() == 7)
-        expect(catalog.index(ofNode: "n1") == 7 && catalog.index(ofService: "web") == 7)
+        expect(catalog.store.catalog.nodes.isEmpty)
+        expect(catalog.store.catalog.services.isEmpty)
+        expect(catalog.store.catalog.checks.isEmpty)
+        expect(catalog.store.catalog.checksByStatus.isEmpty)
+        expect(catalog.store.catalog.checksByService.isEmpty)
+        expect(catalog.store.catalog.checksByServiceName.isEmpty)
+        expectEqual(catalog.nodesIndex(), 7)
+        expectEqual(catalog.servicesIndex(), 7)
+        expectEqual(catalog.checksIndex(), 7)
+        expectEqual(catalog.index(ofNode: "n1"), 7)
+        expectEqual(catalog.index(ofService: "web"), 7)
         let touched = catalog.touched()
         for key in [
             WatchKey.table(.nodes), .table(.services), .table(.checks), .node("n1"), .service("web"), .instances("web"),

@@ -23,10 +23,12 @@ struct CatalogServicesTests {
         catalog.service(4, "web", on: "n1", tags: ["a"])
         catalog.service(5, "web", on: "n1", tags: ["a"])
         expectEqual(service("web", on: "n1")?.indexes, RaftIndexes(create: 4, modify: 4))
-        expect(catalog.index(ofService: "web") == 4 && catalog.servicesIndex() == 4)
+        expectEqual(catalog.index(ofService: "web"), 4)
+        expectEqual(catalog.servicesIndex(), 4)
         catalog.service(6, "web", on: "n1", tags: ["b"])
         expectEqual(service("web", on: "n1")?.indexes, RaftIndexes(create: 4, modify: 6))
-        expect(catalog.index(ofNode: "n1") == 6 && catalog.nodesIndex() == 6)
+        expectEqual(catalog.index(ofNode: "n1"), 6)
+        expectEqual(catalog.nodesIndex(), 6)
     }
 
     @Test func weights_defaultToOne_alsoWhereTheyAreUnusable() {
@@ -68,7 +70,8 @@ struct CatalogServicesTests {
         expectEqual(catalog.index(ofService: "none"), 4)
         expectEqual(catalog.healthIndex("none"), 5)
         catalog.deregister(6, "n1", service: "web")
-        expect(catalog.index(ofService: "none") == 6 && catalog.index(ofService: "web") == 6)
+        expectEqual(catalog.index(ofService: "none"), 6)
+        expectEqual(catalog.index(ofService: "web"), 6)
         catalog.node(7, "n2")
         expectEqual(catalog.healthIndex("none"), 6)
     }
@@ -81,7 +84,7 @@ struct CatalogServicesTests {
         expectEqual(catalog.store.catalog.indexes.service("web"), 6)
         expectEqual(catalog.store.catalog.indexes.serviceExtinction, 0)
         catalog.deregister(7, "n1", service: "b")
-        expect(catalog.store.catalog.indexes.service("web") == nil)
+        expectNil(catalog.store.catalog.indexes.service("web"))
         expectEqual(catalog.store.catalog.indexes.serviceExtinction, 7)
     }
 
@@ -108,8 +111,9 @@ struct CatalogServicesTests {
         let command = RegisterCommand(node: node, service: NodeService(id: "web", name: "web"), checks: [check])
         expectEqual(
             catalog.register(3, command).refusal, "failed inserting check on node \"n1\": Missing service registration")
-        expect(
-            catalog.store.catalog.nodes.isEmpty && catalog.store.catalog.services.isEmpty && catalog.nodesIndex() == 0)
+        expect(catalog.store.catalog.nodes.isEmpty)
+        expect(catalog.store.catalog.services.isEmpty)
+        expectEqual(catalog.nodesIndex(), 0)
     }
 
     @Test func proxies_areFoundByTheirDestination_andHaveAVirtualAddress() {

@@ -15,23 +15,21 @@ struct CatalogTablesTests {
     @Test func uuids_andTheirBeginnings_areBytes() {
         expectEqual(CatalogKey.uuid("AB-cd"), KVKey([0xab, 0xcd]))
         expectEqual(CatalogKey.uuid(""), KVKey([]))
-        for text in ["abc", "zz", "a-b-c-d-e-f", String(repeating: "a", count: 38)] {
-            expect(CatalogKey.uuid(text) == nil)
-        }
+        for text in ["abc", "zz", "a-b-c-d-e-f", String(repeating: "a", count: 38)] { expectNil(CatalogKey.uuid(text)) }
     }
 
     @Test func virtualIPs_countUp_andTheLastFreedComesFirst() {
         var addresses = VirtualIPs()
         let range = VirtualIPs.standardRange
-        expect(
-            addresses.assign(to: "a", in: range) == "240.0.0.1" && addresses.assign(to: "b", in: range) == "240.0.0.2")
+        expectEqual(addresses.assign(to: "a", in: range), "240.0.0.1")
+        expectEqual(addresses.assign(to: "b", in: range), "240.0.0.2")
         expectEqual(addresses.address(of: "A", in: range), "240.0.0.1")
         addresses.free("a")
         addresses.free("b")
         addresses.free("none")
-        expect(addresses.address(of: "a", in: range) == nil)
-        expect(
-            addresses.assign(to: "c", in: range) == "240.0.0.2" && addresses.assign(to: "d", in: range) == "240.0.0.3")
+        expectNil(addresses.address(of: "a", in: range))
+        expectEqual(addresses.assign(to: "c", in: range), "240.0.0.2")
+        expectEqual(addresses.assign(to: "d", in: range), "240.0.0.3")
     }
 
     @Test func kindNames_areOnceEach_andTheirIndexMoves() {
@@ -40,9 +38,11 @@ struct CatalogTablesTests {
         names.insert("web", kind: .typical, index: 4)
         names.insert("api", kind: .typical, index: 5)
         names.insert("gw", kind: .meshGateway, index: 6)
-        expect(names.names(of: .typical).names == ["api", "web"] && names.names(of: .typical).index == 5)
+        expectEqual(names.names(of: .typical).names, ["api", "web"])
+        expectEqual(names.names(of: .typical).index, 5)
         names.remove("nobody", kind: .meshGateway, index: 7)
-        expect(names.names(of: .meshGateway).names == ["gw"] && names.names(of: .meshGateway).index == 7)
+        expectEqual(names.names(of: .meshGateway).names, ["gw"])
+        expectEqual(names.names(of: .meshGateway).index, 7)
     }
 
     @Test func indexes_neverGoBack() {
@@ -51,9 +51,11 @@ struct CatalogTablesTests {
         indexes.moveService("web", to: 4)
         indexes.moveNodes(to: 3)
         indexes.moveNodes(to: 2)
-        expect(indexes.service("WEB") == 5 && indexes.nodes == 3)
+        expectEqual(indexes.service("WEB"), 5)
+        expectEqual(indexes.nodes, 3)
         indexes.removeService("web")
-        expect(indexes.service("web") == nil && indexes.node("n") == 0)
+        expectNil(indexes.service("web"))
+        expectEqual(indexes.node("n"), 0)
     }
 
     @Test func catalog_ofManyServices_stayFast() {

@@ -38,13 +38,13 @@ struct CoordinateTableTests {
         expectEqual(CoordinateTable.distance(from: server, to: [coordinate(1)]), 1_000_020_000)
         expectEqual(CoordinateTable.distance(from: server, to: [coordinate(1, segment: "a")]), 500_019_999)
         expectEqual(CoordinateTable.distance(from: [coordinate(1, segment: "a")], to: server), 500_019_999)
-        expect(CoordinateTable.distance(from: server, to: [coordinate(1, segment: "b")]) == nil)
-        expect(CoordinateTable.distance(from: server, to: []) == nil)
+        expectNil(CoordinateTable.distance(from: server, to: [coordinate(1, segment: "b")]))
+        expectNil(CoordinateTable.distance(from: server, to: []))
     }
 
     @Test func distance_isUnknownBetweenSpaces_andTakesAdjustments() {
         var other = Coordinate(vector: [1, 2])
-        expect(Coordinate.origin.distance(to: other) == nil)
+        expectNil(Coordinate.origin.distance(to: other))
         other = Coordinate(vector: Array(repeating: 0, count: 8), adjustment: -5, height: 1)
         expectEqual(Coordinate(vector: other.vector, height: 1).distance(to: other), 2_000_000_000)
         other.adjustment = 0.5

@@ -139,7 +139,8 @@ struct KVTableTests {
         var copy = KVTable()
         for (_, pair) in test.store.kv.pairs { copy.restore(pair) }
         for (key, tombstone) in test.store.kv.tombstones { copy.restoreTombstone(of: key, index: tombstone) }
-        expect(copy.pairsIndex == 1 && copy.tombstonesIndex == 3)
+        expectEqual(copy.pairsIndex, 1)
+        expectEqual(copy.tombstonesIndex, 3)
         copy.pairsIndex = 3
         expectEqual(copy.maxIndex, 3)
         expectEqual(copy.pairs.map(\.value), test.store.kv.pairs.map(\.value))

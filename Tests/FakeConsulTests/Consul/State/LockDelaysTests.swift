@@ -13,9 +13,9 @@ struct LockDelaysTests {
         let start = Instant(nanoseconds: 0)
         delays.set(.seconds(15), for: "k", at: start)
         expectEqual(delays.end(for: "k", at: start + .seconds(14)), start + .seconds(15))
-        expect(delays.end(for: "k", at: start + .seconds(15)) == nil)
+        expectNil(delays.end(for: "k", at: start + .seconds(15)))
         delays.set(.seconds(5), for: "k", at: start + .seconds(1))
-        expect(delays.end(for: "k", at: start + .seconds(6)) == nil)
+        expectNil(delays.end(for: "k", at: start + .seconds(6)))
     }
 
     @Test func tidying_forgetsOnlyWhatIsOver() {

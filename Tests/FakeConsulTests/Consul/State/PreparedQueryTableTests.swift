@@ -26,10 +26,10 @@ struct PreparedQueryTableTests {
     }
 
     @Test func resolve_prefersIDs_thenNames_thenTheLongestTemplate() throws {
-        expect(set(query(1, "web"), at: 2) == nil)
-        expect(set(query(2, "", service: "any-${name.full}", template: true), at: 3) == nil)
-        expect(set(query(3, "geo-", service: "${name.suffix}", template: true), at: 4) == nil)
-        expect(set(query(4, "geo-db-", service: "db", template: true), at: 5) == nil)
+        expectNil(set(query(1, "web"), at: 2))
+        expectNil(set(query(2, "", service: "any-${name.full}", template: true), at: 3))
+        expectNil(set(query(3, "geo-", service: "${name.suffix}", template: true), at: 4))
+        expectNil(set(query(4, "geo-db-", service: "db", template: true), at: 5))
         try expectEqual(resolved("WEB"), "web:web")
         try expectEqual(resolved(Self.ids[1]), "web:web")
         try expectEqual(resolved("geo-x"), "geo-:x")
@@ -42,11 +42,11 @@ struct PreparedQueryTableTests {
     }
 
     @Test func set_refusesNamesOfOthers() {
-        expect(set(query(1, "web"), at: 2) == nil)
+        expectNil(set(query(1, "web"), at: 2))
         expectEqual(set(query(2, "Web"), at: 3), "name 'Web' aliases an existing query name")
-        expect(set(query(1, "WEB"), at: 4) == nil)
+        expectNil(set(query(1, "WEB"), at: 4))
         expectEqual(set(query(2, Self.ids[1]), at: 5), "name '\(Self.ids[1])' aliases an existing query ID")
-        expect(set(query(3, "", template: true), at: 6) == nil)
+        expectNil(set(query(3, "", template: true), at: 6))
         expectEqual(set(query(4, "", template: true), at: 7), "a query template with an empty name already exists")
         let indexes = test.store.preparedQueries.all.map(\.query.indexes)
         expectEqual(indexes, [.init(create: 2, modify: 4), .init(create: 6, modify: 6)])
@@ -78,8 +78,8 @@ struct PreparedQueryTableTests {
         test.apply(.session(.set(Session(id: "s", node: "node1"))), at: 2)
         var bound = query(1, "")
         bound.session = "s"
-        expect(set(bound, at: 3) == nil)
-        expect(set(query(2, "other"), at: 4) == nil)
+        expectNil(set(bound, at: 3))
+        expectNil(set(query(2, "other"), at: 4))
         bound.session = "none"
         expectEqual(set(bound, at: 5), "invalid session \"none\"")
         test.apply(.session(.delete(id: "s")), at: 6)
@@ -98,13 +98,13 @@ struct PreparedQueryTableTests {
     }
 
     @Test func snapshot_keepsThem_andTheirTemplates() throws {
-        expect(set(query(3, "geo-", service: "${name.suffix}", template: true), at: 4) == nil)
+        expectNil(set(query(3, "geo-", service: "${name.suffix}", template: true), at: 4))
         var whole = query(1, "whole")
         whole.service.failover = .init(nearest: 2, datacenters: ["dc2"], targets: [.init(peer: "p", datacenter: "")])
         whole.service.nodeMeta = ["a": "b"]
         whole.service.tags = []
         whole.dnsTTL = "10s"
-        expect(set(whole, at: 5) == nil)
+        expectNil(set(whole, at: 5))
         let (snapshot, before, after) = try Samples.again(test.store.snapshot)
         expectEqual(before, after)
         let other = StateStore()

@@ -33,8 +33,11 @@ struct ServiceSummariesTests {
             instance("web", tags: ["a"], checks: node + [("c", .warning)]),
         ])
         let web = summaries.sorted()[0]
-        expect(web.instanceCount == 2 && web.passing == 1 && web.warning == 1)
-        expect(web.nodes == ["n"] && web.tags == ["a", "b"])
+        expectEqual(web.instanceCount, 2)
+        expectEqual(web.passing, 1)
+        expectEqual(web.warning, 1)
+        expectEqual(web.nodes, ["n"])
+        expectEqual(web.tags, ["a", "b"])
     }
 
     @Test func service_isTransparent_onlyIfAllItsProxiesAre() {

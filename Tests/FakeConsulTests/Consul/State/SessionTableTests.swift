@@ -33,7 +33,7 @@ struct SessionTableTests {
     @Test func removedSession_isInNoIndex() {
         var table = table()
         expectEqual(table.remove(.folded("Aa"), index: 4)?.id, "aa")
-        expect(table.remove(.folded("aa"), index: 5) == nil)
+        expectNil(table.remove(.folded("aa"), index: 5))
         expectEqual(table.index, 4)
         expectEqual(table.onNode("node1").map(\.id), ["bb"])
         expect(table.dependents(ofCheck: "Gate", onNode: "node1").isEmpty)

@@ -58,9 +58,11 @@ struct StateSnapshotTests {
         let snapshot = test.store.snapshot
         test.apply(.deleteTree(""), at: 10)
         test.apply(.deregister(DeregisterCommand(node: "n1")), at: 11)
-        expect(snapshot.kv.pairs.count == 2 && test.store.kv.pairs.isEmpty)
+        expectEqual(snapshot.kv.pairs.count, 2)
+        expect(test.store.kv.pairs.isEmpty)
         expect(snapshot.catalog.node(named: "n1") != nil)
-        expect(snapshot.sessions.count == 1 && test.store.sessions.count == 0)
+        expectEqual(snapshot.sessions.count, 1)
+        expectEqual(test.store.sessions.count, 0)
     }
 
     @Test func hostileInput_throwsOrReads_andNeverTraps() {

@@ -34,7 +34,7 @@ struct StateStoreKVTests {
         expectEqual(test.apply(.cas(pair("k", "w", modifyIndex: 2)), at: 4).isAccepted, true)
         expectEqual(test.apply(.deleteCAS("k", modifyIndex: 0), at: 5).isAccepted, false)
         expectEqual(test.apply(.deleteCAS("k", modifyIndex: 4), at: 6).isAccepted, true)
-        expect(test.pair("k") == nil)
+        expectNil(test.pair("k"))
         expectEqual(test.store.kv.maxIndex, 6)
     }
 
@@ -75,8 +75,8 @@ struct StateStoreKVTests {
         expectEqual(test.pair("a")?.session, "")
         let now = Instant(nanoseconds: 100_000_000_000)
         expectEqual(test.store.kv.lockDelays.end(for: "a", at: now), now + .seconds(15))
-        expect(test.store.kv.lockDelays.end(for: "a", at: now + .seconds(15)) == nil)
-        expect(test.store.kv.lockDelays.end(for: "b", at: now) == nil)
+        expectNil(test.store.kv.lockDelays.end(for: "a", at: now + .seconds(15)))
+        expectNil(test.store.kv.lockDelays.end(for: "b", at: now))
     }
 
     @Test func endOfSession_deletesItsKeys_whereItsBehaviorSaysSo() {
@@ -86,7 +86,7 @@ struct StateStoreKVTests {
         test.set("b", at: 3)
         _ = test.store.takeTouched()
         test.apply(.session(.delete(id: "s")), at: 4)
-        expect(test.pair("a") == nil)
+        expectNil(test.pair("a"))
         expectEqual(test.listIndex("a"), 4)
         expect(test.store.takeTouched().contains(.kvKey("a")))
     }

@@ -40,9 +40,9 @@ struct StateStoreSessionsTests {
         register([check("A", .warning)], at: 4)
         expect(test.store.sessions["s1"] != nil)
         register([check("a", .critical)], at: 5)
-        expect(test.store.sessions["s1"] == nil)
+        expectNil(test.store.sessions["s1"])
         test.apply(.deregister(DeregisterCommand(node: "n", checkID: "b")), at: 6)
-        expect(test.store.sessions["s2"] == nil)
+        expectNil(test.store.sessions["s2"])
         expectEqual(test.store.sessions.index, 6)
     }
 
@@ -54,9 +54,9 @@ struct StateStoreSessionsTests {
         test.apply(.deregister(DeregisterCommand(node: "n")), at: 4)
         expectEqual(test.store.sessions.count, 0)
         let touched = test.store.takeTouched()
-        expect(
-            touched.contains(.session("s1")) && touched.contains(.nodeSessions("n"))
-                && touched.contains(.table(.sessions)))
+        expect(touched.contains(.session("s1")))
+        expect(touched.contains(.nodeSessions("n")))
+        expect(touched.contains(.table(.sessions)))
     }
 
     @Test func destruction_ofWhatIsNot_changesNothing() {

@@ -30,7 +30,7 @@ struct StateStoreTransactionsTests {
         expectEqual(pairs(result).map(\.key), ["a", "b/1", "a", "b/1"])
         expectEqual(pairs(result).map(\.value), [[], [], [0x31], [0x32]])
         expect(pairs(result).allSatisfy { $0.modifyIndex == 5 })
-        expect(test.pair("a") == nil)
+        expectNil(test.pair("a"))
     }
 
     @Test func failures_areAllReported_andNothingChanges() {
@@ -47,7 +47,7 @@ struct StateStoreTransactionsTests {
                 .init(operation: 1, message: #"failed to set key "e", index is stale"#),
                 .init(operation: 2, message: #"key "e" exists"#),
             ])
-        expect(test.pair("x") == nil)
+        expectNil(test.pair("x"))
         expectEqual(test.pair("e")?.modifyIndex, 1)
         expectEqual(test.store.kv.maxIndex, 1)
     }
@@ -98,9 +98,10 @@ struct StateStoreTransactionsTests {
         ]
         let refused = run(good + [kv("get", "absent")], at: 1)
         expectEqual(refused.failures.map(\.operation), [3])
-        expect(test.store.catalog.node(named: "n") == nil)
+        expectNil(test.store.catalog.node(named: "n"))
         let result = run(good + [kv("set", "k")], at: 2)
-        expect(result.failures.isEmpty && result.items.count == 4)
+        expect(result.failures.isEmpty)
+        expectEqual(result.items.count, 4)
         expectEqual(test.store.catalog.service("web", onNode: "n")?.value.service.port, 80)
         guard case .check(let stored) = result.items[2] else { throw StateRefusal("no check") }
         expectEqual(stored.indexes, RaftIndexes(create: 2, modify: 2))
@@ -139,7 +140,7 @@ struct StateStoreTransactionsTests {
         expect(test.store.sessions["s"] != nil)
         expectEqual(test.store.kv.keys(heldBy: "s"), ["k"])
         _ = run([.node(verb: "delete", Node(name: "n"))], at: 5)
-        expect(test.store.sessions["s"] == nil)
+        expectNil(test.store.sessions["s"])
         expectEqual(test.pair("k")?.session, "")
     }
 }

@@ -30,20 +30,20 @@ struct AutoTLSTests {
         let leaf = try leaf(in: world)
         expectEqual(leaf.alternativeNames.dnsNames, ["localhost", "c1.example"])
         expectEqual(leaf.alternativeNames.ipAddresses.map(\.description), ["127.0.0.1", "::1", "127.0.0.2"])
-        expect(leaf.alternativeNames.uris.first?.hasSuffix(".consul/agent/client/dc/dc1/id/c1") == true)
+        expectEqual(leaf.alternativeNames.uris.first?.hasSuffix(".consul/agent/client/dc/dc1/id/c1"), true)
         expectEqual(leaf.authorityKeyID, try activeRoot(in: world).subjectKeyID)
-        expect(world["s1"].autoTLSCertificate == nil)
+        expectNil(world["s1"].autoTLSCertificate)
     }
 
     @Test func clientAgent_getsNone_withoutAllowTLS() throws {
-        expect(try start(server: Self.server)["c1"].autoTLSCertificate == nil)
+        try expectNil(start(server: Self.server)["c1"].autoTLSCertificate)
     }
 
     @Test func clientAgent_needsATokenForItsNode() throws {
         let root = "e95b599e-166e-7d80-08ad-aee76e7ddf19"
         let acl = #","acl":{"enabled":true,"default_policy":"deny","tokens":{"initial_management":"\#(root)"}}"#
         let world = try start(server: Self.allowing + acl, client: Self.client + acl)
-        expect(world["c1"].autoTLSCertificate == nil)
+        expectNil(world["c1"].autoTLSCertificate)
         world.change { $0.cluster.setToken(.agent, to: root, of: world["c1"]) }
         expect(world.wait(.seconds(120)) { world["c1"].autoTLSCertificate != nil })
     }
@@ -66,7 +66,7 @@ struct AutoTLSTests {
         world.advance(by: .seconds(30 * 60))
         expectEqual(try leaf(in: world).serialNumber, first.serialNumber)
         world.advance(by: .seconds(26 * 60))
-        expect(try leaf(in: world).notAfter > first.notAfter)
+        try expectGreaterThan(leaf(in: world).notAfter, first.notAfter)
     }
 
     @Test func certificate_followsANewRoot() throws {
@@ -75,7 +75,7 @@ struct AutoTLSTests {
         let config = #"{"Provider":"consul","Config":{"PrivateKeyType":"ec","PrivateKeyBits":384}}"#
         try world.json("PUT", "/v1/connect/ca/configuration", config, at: "s1")
         world.advance(by: .seconds(35))
-        expect(try activeRoot(in: world).subjectKeyID != old)
+        try expectNotEqual(activeRoot(in: world).subjectKeyID, old)
         expectEqual(try leaf(in: world).authorityKeyID, try activeRoot(in: world).subjectKeyID)
     }
 

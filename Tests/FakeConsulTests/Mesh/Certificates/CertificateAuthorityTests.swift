@@ -25,7 +25,7 @@ struct CertificateAuthorityTests {
         let authority = CertificateAuthority(of: leader, under: primary)
         leader.begin(authority)
         expectEqual(authority.phase, .uninitialized)
-        expect(leader.store.connect.activeRoot == nil)
+        expectNil(leader.store.connect.activeRoot)
     }
 
     @Test func secondary_triesAgain_afterLongerAndLongerPauses() throws {

@@ -22,7 +22,7 @@ struct ConnectCAEndpointTests {
         let root = try require(roots["Roots"]?.elements.first)
         expectEqual(roots["ActiveRootID"], root["ID"])
         let domain = roots["TrustDomain"]?.text ?? ""
-        expect(domain.hasSuffix(".consul"))
+        expect(domain, hasSuffix: ".consul")
         expectEqual(root["Name"]?.text, "Consul CA Primary Cert")
         expectEqual(root["IntermediateCerts"], .null)
         expectEqual(root["Active"], .bool(true))
@@ -44,11 +44,11 @@ struct ConnectCAEndpointTests {
 
     @Test func configuration_isConsulsOwn() {
         let answer = world.send("GET", "/v1/connect/ca/configuration")
-        expect(answer.headers[.consulIndex] == nil)
+        expectNil(answer.headers[.consulIndex])
         let text = answer.text
-        expect(text.contains(#""Provider": "consul""#))
-        expect(text.contains(#""LeafCertTTL": "72h""#))
-        expect(text.contains(#""State": null"#))
+        expect(text, contains: #""Provider": "consul""#)
+        expect(text, contains: #""LeafCertTTL": "72h""#)
+        expect(text, contains: #""State": null"#)
     }
 
     @Test func otherKey_rotatesToARootThatTheOldOneSigned() throws {
@@ -63,7 +63,7 @@ struct ConnectCAEndpointTests {
         let after = try roots()
         expectEqual(after["Roots"]?.elements.count, 2)
         let active = try require(after["Roots"]?.elements.first { $0["Active"] == .bool(true) })
-        expect(active["ID"] != before["ID"])
+        expectNotEqual(active["ID"], before["ID"])
         expectEqual(active["PrivateKeyBits"]?.integer, 384)
         let bridge = try Certificate(pem: active["IntermediateCerts"]?.elements.first?.text ?? "")
         let old = try Certificate(pem: before["RootCert"]?.text ?? "")
@@ -115,9 +115,9 @@ struct ConnectCAEndpointTests {
     @Test func withoutConnect_allIsRefused() throws {
         let world = try TestWorld(json: #"{"connect":{"enabled":false}}"#)
         let refusal = (500, "Connect must be enabled in order to use this endpoint")
-        expect(world.text("GET", "/v1/connect/ca/roots") == refusal)
-        expect(world.text("GET", "/v1/connect/ca/configuration") == refusal)
-        expect(world.text("PUT", "/v1/connect/ca/configuration", "{}") == refusal)
+        expectEqual(world.text("GET", "/v1/connect/ca/roots"), refusal)
+        expectEqual(world.text("GET", "/v1/connect/ca/configuration"), refusal)
+        expectEqual(world.text("PUT", "/v1/connect/ca/configuration", "{}"), refusal)
     }
 }
 

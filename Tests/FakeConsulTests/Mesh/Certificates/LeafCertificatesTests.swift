@@ -13,6 +13,7 @@ struct LeafCertificatesTests {
         _ = leaves.asked(for: request.key, at: world.cluster.now)
         leaves.refresh(request, revalidates: true)
         world.advance(by: .seconds(1))
-        expect(leaves[request.key]?.lastError == .connectNotEnabled && leaves[request.key]?.refresh == nil)
+        expectEqual(leaves[request.key]?.lastError, .connectNotEnabled)
+        expectNil(leaves[request.key]?.refresh)
     }
 }

@@ -38,7 +38,7 @@ struct LeafEndpointTests {
         expectEqual(certificate.publicKey, (try PrivateKey(pem: leaf["PrivateKeyPEM"]?.text ?? "")).publicKey)
         expectEqual(certificate.alternativeNames.uris, [leaf["ServiceURI"]?.text ?? ""])
         let uri = leaf["ServiceURI"]?.text ?? ""
-        expect(uri.hasSuffix("/ns/default/dc/dc1/svc/web"))
+        expect(uri, hasSuffix: "/ns/default/dc/dc1/svc/web")
         expectEqual(leaf["SerialNumber"]?.text, CARoot.colonHex(certificate.serialNumber))
     }
 
@@ -47,7 +47,7 @@ struct LeafEndpointTests {
         world.advance(by: .seconds(3600))
         try expectEqual(leaf(world.send("GET", path)), first)
         let other = try leaf(world.send("GET", "/v1/agent/connect/ca/leaf/db"))
-        expect(other["SerialNumber"] != first["SerialNumber"])
+        expectNotEqual(other["SerialNumber"], first["SerialNumber"])
     }
 
     @Test func blockingCall_getsTheNextLeaf_beforeTheFirstRunsOut() throws {
@@ -63,7 +63,8 @@ struct LeafEndpointTests {
         }
         let passed = world.now - start
         expect(renewed != nil)
-        expect(passed > .seconds(72 * 3600 * 6 / 10) - .seconds(120) && passed < .seconds(72 * 3600 * 9 / 10))
+        expectGreaterThan(passed, .seconds(72 * 3600 * 6 / 10) - .seconds(120))
+        expectLessThan(passed, .seconds(72 * 3600 * 9 / 10))
     }
 
     @Test func blockingCall_getsALeafOfTheNewRoot_withinHalfAMinute() throws {
@@ -73,9 +74,9 @@ struct LeafEndpointTests {
         world.write("/v1/connect/ca/configuration", body)
         let start = world.now
         let (answer, at) = try require(world.answer(to: id, within: .seconds(60)))
-        expect(at - start <= .seconds(30))
+        expectAtMost(at - start, .seconds(30))
         let second = try leaf(answer)
-        expect(second["ModifyIndex"] != first["ModifyIndex"])
+        expectNotEqual(second["ModifyIndex"], first["ModifyIndex"])
         // The leaf, and the new root as the old one signed it.
         let chain = PEMBlock.blocks(in: second["CertPEM"]?.text ?? "")
         try require(chain.count == 2)
@@ -89,7 +90,7 @@ struct LeafEndpointTests {
         world.write("/v1/connect/ca/configuration", body)
         // Fifty a second are signed.
         world.advance(by: .milliseconds(20))
-        try expect(leaf(world.send("GET", path))["SerialNumber"] != first["SerialNumber"])
+        try expectNotEqual(leaf(world.send("GET", path))["SerialNumber"], first["SerialNumber"])
     }
 
     @Test func tooManyRequests_areRefused() throws {

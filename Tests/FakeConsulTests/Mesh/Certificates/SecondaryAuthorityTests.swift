@@ -28,11 +28,12 @@ struct SecondaryAuthorityTests {
         let leaf = try json("/v1/agent/connect/ca/leaf/web", at: "dc2")["CertPEM"]?.text ?? ""
         let chain = try PEMBlock.blocks(in: leaf).map { try Certificate(der: $0.bytes) }
         let root = try Certificate(pem: try active("dc1")["RootCert"]?.text ?? "")
-        expect(chain.count >= 2)
+        expectAtLeast(chain.count, 2)
         let issuer = try require(chain.dropFirst().first { chain[0].isSigned(by: $0.publicKey) })
-        expect(issuer.isAuthority && issuer.pathLength == 0)
+        expect(issuer.isAuthority)
+        expectEqual(issuer.pathLength, 0)
         expect(issuer.isSigned(by: root.publicKey))
-        expect(chain[0].alternativeNames.uris[0].contains("/dc/dc2/svc/web"))
+        expect(chain[0].alternativeNames.uris[0], contains: "/dc/dc2/svc/web")
     }
 
     @Test func secondaryLeaf_isTrustedByThePrimarysRoot() throws {
@@ -42,7 +43,7 @@ struct SecondaryAuthorityTests {
             json("/v1/connect/ca/roots", at: "dc1")["TrustDomain"],
             json("/v1/connect/ca/roots", at: "dc2")["TrustDomain"])
         expectEqual(second["IntermediateCerts"]?.elements.count, 1)
-        expect(first["SigningKeyID"] != second["SigningKeyID"])
+        expectNotEqual(first["SigningKeyID"], second["SigningKeyID"])
         try expectTrustedLeaf()
     }
 
@@ -53,7 +54,7 @@ struct SecondaryAuthorityTests {
         expectEqual(world.send("PUT", "/v1/connect/ca/configuration", body, at: leader)?.status, 200)
         world.advance(by: .seconds(30))
         let after = try active("dc2")
-        expect(after["ID"] != before["ID"])
+        expectNotEqual(after["ID"], before["ID"])
         try expectEqual(after["ID"], active("dc1")["ID"])
         try expectTrustedLeaf()
     }

@@ -36,6 +36,6 @@ struct FederationExchangeTests {
         expect(leader.store.federationStates["dc3"] != nil)
         primary.federationStates = .success([])
         leader.primaryApplies(.federation([]))
-        expect(leader.store.federationStates["dc3"] == nil)
+        expectNil(leader.store.federationStates["dc3"])
     }
 }

@@ -9,7 +9,8 @@ struct FederationStateEndpointTests {
     @Test func leader_writesItsOwn_andFollowsItsGateways() throws {
         let world = try TestWorld()
         let list = world.text("GET", "/v1/internal/federation-states").text
-        expect(list.contains("\"Datacenter\": \"dc1\"") && !list.contains("MeshGateways"))
+        expect(list, contains: "\"Datacenter\": \"dc1\"")
+        expect(!list.contains("MeshGateways"))
         expectEqual(world.text("GET", "/v1/internal/federation-states/mesh-gateways").text, "{}")
         let service = #"{"Service":"gw","Kind":"mesh-gateway","Port":8443}"#
         let body = #"{"Node":"n","Address":"10.0.0.1","Service":\#(service)}"#
@@ -17,7 +18,7 @@ struct FederationStateEndpointTests {
         world.write("/v1/catalog/register", body)
         let gateways = (try? world.json("/v1/internal/federation-states/mesh-gateways"))
         expectEqual(gateways?["dc1"]?.elements.first?["Node"]?["Node"]?.text, "n")
-        expect(world.index("/v1/internal/federation-states") ?? 0 > before)
+        expectGreaterThan(world.index("/v1/internal/federation-states") ?? 0, before)
         // What is no change is no entry.
         let after = world.index("/v1/internal/federation-states")
         world.write("/v1/catalog/register", #"{"Node":"m","Address":"10.0.0.2"}"#)
@@ -27,9 +28,12 @@ struct FederationStateEndpointTests {
     @Test func state_isFoundByItsDatacenter() throws {
         let world = try TestWorld()
         let known = (try? world.json("/v1/internal/federation-state/dc1"))
-        expect(known?["State"]?["Datacenter"]?.text == "dc1" && known?["KnownLeader"]?.canonical == "true")
+        expectEqual(known?["State"]?["Datacenter"]?.text, "dc1")
+        expectEqual(known?["KnownLeader"]?.canonical, "true")
         let unknown = world.send("GET", "/v1/internal/federation-state/dc9")
-        expect(unknown.status.code == 404 && unknown.headers[.consulIndex] == nil && unknown.body.isEmpty)
+        expectEqual(unknown.status.code, 404)
+        expectNil(unknown.headers[.consulIndex])
+        expect(unknown.body.isEmpty)
         expectEqual(world.text("GET", "/v1/internal/federation-state/").text, "Missing datacenter name")
     }
 
@@ -40,7 +44,8 @@ struct FederationStateEndpointTests {
         harness.advance(by: .seconds(200))
         for name in ["s0", "s1"] {
             let states = harness.send("GET", "/v1/internal/federation-states", at: name)?.text ?? ""
-            expect(states.contains("\"dc1\"") && states.contains("\"dc2\""), "\(name)")
+            expect(states, contains: "\"dc1\"", "\(name)")
+            expect(states, contains: "\"dc2\"", "\(name)")
         }
     }
 }

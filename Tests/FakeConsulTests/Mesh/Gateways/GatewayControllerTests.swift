@@ -44,14 +44,14 @@ struct GatewayControllerTests {
         for name in ["a", "b"] {
             put(#"{"Kind":"tcp-route","Name":"\#(name)","Parents":[{"Name":"gw"}],"Services":[{"Name":"web"}]}"#)
         }
-        try expect(conditions("api-gateway/gw").contains("Conflicted True RouteConflict"))
+        try expect(conditions("api-gateway/gw"), contains: "Conflicted True RouteConflict")
     }
 
     @Test func routeThatNamesAListenerTwice_isBoundOnce() throws {
         put(#"{"Kind":"api-gateway","Name":"gw","Listeners":[{"Name":"l","Port":80,"Protocol":"tcp"}]}"#)
         let parents = #"[{"Name":"gw"},{"Name":"gw","SectionName":"l"}]"#
         put(#"{"Kind":"tcp-route","Name":"t","Parents":\#(parents),"Services":[{"Name":"web"}]}"#)
-        try expect(conditions("api-gateway/gw").contains("Conflicted False NoConflict"))
+        try expect(conditions("api-gateway/gw"), contains: "Conflicted False NoConflict")
         try expectEqual(get("bound-api-gateway/gw")["Listeners"]?.elements.first?["Routes"]?.elements.count, 1)
     }
 

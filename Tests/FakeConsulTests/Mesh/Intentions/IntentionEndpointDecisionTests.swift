@@ -24,7 +24,7 @@ struct IntentionEndpointDecisionTests {
             answer.text,
             #"{"Authorized": false,"Reason": "Matched L4 intention: default/web =\u003e default/db "#
                 + #"(Precedence: 9, Action: DENY)"}"#)
-        expect(authorize("spiffe://x/ns/default/dc/dc1/svc/api").text.contains("Default behavior configured by ACLs"))
+        expect(authorize("spiffe://x/ns/default/dc/dc1/svc/api").text, contains: "Default behavior configured by ACLs")
     }
 
     @Test(arguments: [
@@ -34,7 +34,8 @@ struct IntentionEndpointDecisionTests {
         ("spiffe://x/agent/client/dc/dc1/id/n", "ClientCertURI not a valid Service identifier"),
     ]) func uri_isRefused(_ uri: String, _ message: String) {
         let answer = authorize(uri)
-        expect(answer.status == 400 && answer.text == message)
+        expectEqual(answer.status, 400)
+        expectEqual(answer.text, message)
     }
 
     @Test func secondAnswer_comesFromTheCache() {

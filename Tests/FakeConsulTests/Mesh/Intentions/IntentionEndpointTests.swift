@@ -41,7 +41,8 @@ struct IntentionEndpointTests {
     @Test func check_goesByTheFirstThatMatches() {
         expectEqual(put("*", "db", #"{"Action":"deny"}"#).status, 200)
         expectEqual(put("web", "db", #"{"Action":"allow"}"#).status, 200)
-        expect(check("web", "db") == #"{"Allowed":true}"# && check("api", "db") == #"{"Allowed":false}"#)
+        expectEqual(check("web", "db"), #"{"Allowed":true}"#)
+        expectEqual(check("api", "db"), #"{"Allowed":false}"#)
         expectEqual(check("api", "cache"), #"{"Allowed":true}"#)
     }
 
@@ -89,7 +90,8 @@ struct IntentionEndpointTests {
         ("/exact?source=x/a&destination=b", #"Invalid SourceNS "x": Namespaces is a Consul Enterprise feature"#),
     ]) func read_isRefused(_ target: String, _ message: String) {
         let answer = world.text("GET", path + target)
-        expect(answer.status == 500 && answer.text == message)
+        expectEqual(answer.status, 500)
+        expectEqual(answer.text, message)
     }
 
     @Test func id_mustBeOne() {
@@ -110,14 +112,17 @@ struct IntentionEndpointTests {
         world.advance(by: .seconds(5))
         let answer = world.text(
             "PUT", "\(path)/\(id)", #"{"SourceName":"web","DestinationName":"db","Action":"deny","Description":"d"}"#)
-        expect(answer.status == 200 && answer.text.contains(id))
+        expectEqual(answer.status, 200)
+        expect(answer.text.contains(id))
         let found = try world.json("\(path)/\(id)")
-        expect(found["Action"]?.text == "deny" && found["Description"]?.text == "d" && found["Meta"] == nil)
-        expect(found["CreatedAt"]?.text != found["UpdatedAt"]?.text)
+        expectEqual(found["Action"]?.text, "deny")
+        expectEqual(found["Description"]?.text, "d")
+        expectNil(found["Meta"])
+        expectNotEqual(found["CreatedAt"]?.text, found["UpdatedAt"]?.text)
         let moved = world.text(
             "PUT", "\(path)/\(id)", #"{"SourceName":"web","DestinationName":"other","Action":"deny"}"#)
         expectEqual(moved.text, "Cannot modify Destination partition/namespace/name for an intention once it exists.")
-        expect(world.text("DELETE", "\(path)/\(id)").text.hasPrefix("true"))
+        expect(world.text("DELETE", "\(path)/\(id)").text, hasPrefix: "true")
         try expect(world.json(path).elements.isEmpty)
     }
 
@@ -135,7 +140,8 @@ struct IntentionEndpointTests {
             "cannot use legacy intention API to edit intentions with a destination of \"db\" after editing them "
                 + "via a service-intentions config entry")
         let partition = world.text("POST", path, #"{"SourceName":"x","DestinationName":"d","SourcePartition":"p"}"#)
-        expect(partition.status == 400 && partition.text == "Cannot specify a source partition with this endpoint")
+        expectEqual(partition.status, 400)
+        expectEqual(partition.text, "Cannot specify a source partition with this endpoint")
         let namespace = world.text("POST", path, #"{"SourceName":"x","DestinationName":"d","SourceNS":"p"}"#)
         expectEqual(namespace.status, 400)
         expectEqual(namespace.text, "Invalid SourceNS(p): Namespaces is a Consul Enterprise feature")
@@ -149,16 +155,17 @@ struct IntentionEndpointTests {
             put("web", "db", #"{"Action":"allow","SourcePeer":"p"}"#).text,
             "SourcePeer field is not supported on this endpoint. Use config entries instead")
         let unknown = put("web", "db", #"{"Foo":1}"#)
-        expect(unknown.status == 400 && unknown.text == #"Request decode failed: json: unknown field "Foo""#)
+        expectEqual(unknown.status, 400)
+        expectEqual(unknown.text, #"Request decode failed: json: unknown field "Foo""#)
         expectEqual(put("", "db", "{}").text, "required query parameter 'source' not set")
     }
 
     @Test func lastSource_takesTheEntryWithIt() {
         expectEqual(put("web", "db", #"{"Action":"allow"}"#).status, 200)
         expectEqual(world.text("GET", "/v1/config/service-intentions/db").status, 200)
-        expect(world.text("DELETE", "\(path)/exact?source=web&destination=db").text.hasPrefix("true"))
+        expect(world.text("DELETE", "\(path)/exact?source=web&destination=db").text, hasPrefix: "true")
         expectEqual(world.text("GET", "/v1/config/service-intentions/db").status, 404)
-        expect(world.text("DELETE", "\(path)/exact?source=web&destination=db").text.hasPrefix("true"))
+        expect(world.text("DELETE", "\(path)/exact?source=web&destination=db").text, hasPrefix: "true")
     }
 
     @Test func withoutConnect_allIsRefused() throws {

@@ -17,16 +17,18 @@ struct PeeringEndpointTests {
         let world = try TestWorld(json: #"{"ports":{"grpc_tls":8503}}"#)
         let token = try token(world)
         expectEqual(token.serverAddresses, ["127.0.0.1:8503"])
-        expect(token.serverName.hasPrefix("server.dc1.peering."))
-        expect(token.datacenter == "dc1" && token.partition == "default")
-        expect(token.manualServerAddresses == nil)
+        expect(token.serverName, hasPrefix: "server.dc1.peering.")
+        expectEqual(token.datacenter, "dc1")
+        expectEqual(token.partition, "default")
+        expectNil(token.manualServerAddresses)
         try expectEqual(token.caPems?.map { try Certificate(pem: $0).isAuthority }, [true])
         let read = world.text("GET", "/v1/peering/other").text
-        expect(read.contains(#""State": "PENDING""#))
-        expect(read.contains(#""ID": "\#(token.peerID)""#))
+        expect(read, contains: #""State": "PENDING""#)
+        expect(read, contains: #""ID": "\#(token.peerID)""#)
         // A new token for the same peering has another secret.
         let second = try self.token(world)
-        expect(second.peerID == token.peerID && second.establishmentSecret != token.establishmentSecret)
+        expectEqual(second.peerID, token.peerID)
+        expectNotEqual(second.establishmentSecret, token.establishmentSecret)
     }
 
     @Test func token_needsTLSForGRPC() throws {
@@ -55,7 +57,7 @@ struct PeeringEndpointTests {
         let body = #"{"PeerName":"self","PeeringToken":"\#(token.encoded)"}"#
         let answer = world.text("POST", "/v1/peering/establish", body)
         expectEqual(answer.status, 500)
-        expect(answer.text.hasPrefix("cannot create a peering within the same cluster \"server.dc1.peering."))
+        expect(answer.text, hasPrefix: "cannot create a peering within the same cluster \"server.dc1.peering.")
     }
 
     @Test func peerThatCannotBeReached_isReportedAfterThreeSeconds() throws {
@@ -69,7 +71,8 @@ struct PeeringEndpointTests {
         let start = world.now
         let id = world.submit("POST", "/v1/peering/establish", body: Array(body.utf8))
         let (answer, at) = try require(world.answer(to: id, within: .seconds(10)))
-        expect(at - start >= .seconds(3) && at - start < .milliseconds(3200))
+        expectAtLeast(at - start, .seconds(3))
+        expectLessThan(at - start, .milliseconds(3200))
         expectEqual(answer.status, .serviceUnavailable)
         let text = answer.text
         expect(
@@ -77,7 +80,7 @@ struct PeeringEndpointTests {
                 "errors occurred:\n\t* failed to exchange peering secret through address "
                     + "\"10.9.9.9:8503\": rpc error: code = Unavailable"))
         // It stays: the other end may come.
-        expect(world.text("GET", "/v1/peering/far").text.contains(#""State": "PENDING""#))
+        expect(world.text("GET", "/v1/peering/far").text, contains: #""State": "PENDING""#)
     }
 
     @Test func peeringThatIsOff_isRefused() throws {
@@ -100,11 +103,13 @@ struct PeeringEndpointTests {
         for agent in others { harness.cluster.crash(agent) }
         harness.advance(by: .seconds(2))
         let refused = try require(harness.send("GET", "/v1/peerings", at: survivor.name, within: .seconds(120)))
-        expect(refused.status == 500 && refused.text == "No cluster leader")
-        expect(refused.after > .seconds(35) && refused.after < .seconds(105))
+        expectEqual(refused.status, 500)
+        expectEqual(refused.text, "No cluster leader")
+        expectGreaterThan(refused.after, .seconds(35))
+        expectLessThan(refused.after, .seconds(105))
         let waiting = harness.submit("GET", "/v1/peerings", at: survivor.name)
         harness.advance(by: .seconds(20))
-        expect(harness.answers[waiting] == nil)
+        expectNil(harness.answers[waiting])
         for agent in others { harness.cluster.restart(agent) }
         expectEqual(harness.answer(to: waiting, within: .seconds(60))?.response.status, .ok)
     }

@@ -36,7 +36,7 @@ struct PeeringExportTests {
         expectEqual(services(export.begin()), ["all: api web", "api 0", "web 1"])
         register(NodeService(id: "web2", name: "web"), index: 2)
         export.look(at: ["web"], in: store)
-        expect(export.begin() == nil)
+        expectNil(export.begin())
         export.isSending = false
         expectEqual(services(export.begin()), ["all: web", "web 2"])
         export.isSending = false
@@ -59,7 +59,7 @@ struct PeeringExportTests {
         // One of two checks gets worse, and the other was as bad already.
         register(NodeService(id: "web", name: "web"), checks: [("a", .warning)], index: 2)
         export.look(at: ["web"], in: store)
-        expect(export.begin() == nil)
+        expectNil(export.begin())
     }
 
     @Test(
@@ -86,7 +86,9 @@ struct PeeringExportTests {
         register(proxy, index: 2)
         expect(store.exportedInstances(of: "web-sidecar-proxy").isEmpty)
         let told = try require(store.exportedInstances(of: "web").first)
-        expect(told.service.connect == ServiceConnect() && told.service.taggedAddresses == nil)
-        expect(told.service.indexes == RaftIndexes() && told.node.indexes == RaftIndexes())
+        expectEqual(told.service.connect, ServiceConnect())
+        expectNil(told.service.taggedAddresses)
+        expectEqual(told.service.indexes, RaftIndexes())
+        expectEqual(told.node.indexes, RaftIndexes())
     }
 }

@@ -18,15 +18,19 @@ struct PeeringReplicationTests {
         let found = try peers.health("web")
         expectEqual(found.count, 1)
         let (node, service) = (found.first?["Node"], found.first?["Service"])
-        expect(node?["Node"]?.text == "n-web" && node?["PeerName"]?.text == "one")
+        expectEqual(node?["Node"]?.text, "n-web")
+        expectEqual(node?["PeerName"]?.text, "one")
         expectEqual(node?["Datacenter"]?.text, "dc1")
-        expect(service?["ID"]?.text == "web" && service?["PeerName"]?.text == "one")
+        expectEqual(service?["ID"]?.text, "web")
+        expectEqual(service?["PeerName"]?.text, "one")
         expectEqual(service?["Port"], .number("80"))
         let check = found.first?["Checks"]?.elements.first
-        expect(check?["CheckID"]?.text == "web:overall-check" && check?["Name"]?.text == "overall-check")
-        expect(check?["Status"]?.text == "passing" && check?["PeerName"]?.text == "one")
+        expectEqual(check?["CheckID"]?.text, "web:overall-check")
+        expectEqual(check?["Name"]?.text, "overall-check")
+        expectEqual(check?["Status"]?.text, "passing")
+        expectEqual(check?["PeerName"]?.text, "one")
         try expectEqual(peers.world.json("GET", "/v1/health/service/web", at: peers.second), .array([]))
-        try expect(peers.world.json("GET", "/v1/catalog/services", at: peers.second)["web"] == nil)
+        try expectNil(peers.world.json("GET", "/v1/catalog/services", at: peers.second)["web"])
         try expectEqual(peers.world.json("GET", "/v1/health/service/web", at: peers.first).elements.count, 1)
     }
 
@@ -37,11 +41,11 @@ struct PeeringReplicationTests {
         let answer = peers.world.submit("GET", "/v1/health/service/web?peer=one", at: peers.second)
         let index = try require(peers.world.answer(to: answer)?.headers[.consulIndex])
         let waiting = peers.world.submit("GET", "/v1/health/service/web?peer=one&index=\(index)", at: peers.second)
-        expect(peers.world.answer(to: waiting) == nil)
+        expectNil(peers.world.answer(to: waiting))
         try peers.register("web", at: "10.0.0.1", check: "critical")
         peers.world.advance(by: .seconds(1))
         let woken = try require(peers.world.answer(to: waiting))
-        expect(woken.text.contains("critical"))
+        expect(woken.text, contains: "critical")
         try expect(peers.health("web", "&passing").isEmpty)
     }
 
@@ -50,9 +54,11 @@ struct PeeringReplicationTests {
         try peers.register("web", at: "10.0.0.1")
         try peers.register("api", at: "10.0.0.2")
         try peers.export(["web", "api"])
-        try expect(peers.health("web").count == 1 && peers.health("api").count == 1)
+        try expectEqual(peers.health("web").count, 1)
+        try expectEqual(peers.health("api").count, 1)
         try peers.deregister("web")
-        try expect(peers.health("web").isEmpty && peers.health("api").count == 1)
+        try expect(peers.health("web").isEmpty)
+        try expectEqual(peers.health("api").count, 1)
         let nodes = try peers.world.json("GET", "/v1/internal/ui/nodes", at: peers.second).elements
         expectEqual(nodes.filter { $0["PeerName"] != nil }.map { $0["Node"]?.text }, ["n-api"])
     }
@@ -65,13 +71,16 @@ struct PeeringReplicationTests {
         let before = try peers.world.json("GET", "/v1/peering/one", at: peers.second)["StreamStatus"]
         expectEqual(before?["ImportedServices"], .array([.string("api"), .string("web")]))
         try peers.export(["api"])
-        try expect(peers.health("web").isEmpty && peers.health("api").count == 1)
+        try expect(peers.health("web").isEmpty)
+        try expectEqual(peers.health("api").count, 1)
         let (one, two) = (
             try peers.world.json("GET", "/v1/peering/one", at: peers.second)["StreamStatus"],
             try peers.world.json("GET", "/v1/peering/two", at: peers.first)["StreamStatus"]
         )
-        expect(one?["ImportedServices"] == .array([.string("api")]) && one?["ExportedServices"] == .null)
-        expect(two?["ExportedServices"] == .array([.string("api")]) && two?["ImportedServices"] == .null)
+        expectEqual(one?["ImportedServices"], .array([.string("api")]))
+        expectEqual(one?["ExportedServices"], .null)
+        expectEqual(two?["ExportedServices"], .array([.string("api")]))
+        expectEqual(two?["ImportedServices"], .null)
         let listed = try peers.world.json("GET", "/v1/internal/ui/exported-services?peer=two", at: peers.first)
         expectEqual(listed.elements.map { $0["Name"]?.text }, ["api"])
     }
@@ -80,7 +89,8 @@ struct PeeringReplicationTests {
         try peers.establish()
         try peers.register("web", at: "10.0.0.1")
         try peers.export(["*"])
-        try expect(peers.health("web").count == 1 && peers.health("consul").isEmpty)
+        try expectEqual(peers.health("web").count, 1)
+        try expect(peers.health("consul").isEmpty)
         try peers.register("api", at: "10.0.0.2")
         try expectEqual(peers.health("api").count, 1)
         let listed = try peers.world.json("GET", "/v1/internal/ui/services?peer=one", at: peers.second).elements
@@ -100,7 +110,9 @@ struct PeeringReplicationTests {
         peers.world.advance(by: .seconds(2))
         try expect(peers.health("web").isEmpty)
         let left = peers.world.cluster.leader(of: "dc2")?.server?.store.imported["one"]
-        expect(left?.nodes.count == 0 && left?.services.count == 0 && left?.checks.count == 0)
+        expectEqual(left?.nodes.count, 0)
+        expectEqual(left?.services.count, 0)
+        expectEqual(left?.checks.count, 0)
         let peerings = try peers.world.json("GET", "/v1/peerings", at: peers.second).elements
         expectEqual(peerings.map { $0["State"]?.text }, byImporter ? [] : ["TERMINATED"])
     }
@@ -114,7 +126,7 @@ struct PeeringReplicationTests {
         try peers.world.inject(.crash(.named(lost)))
         try peers.register("web", at: "10.0.0.1", check: "critical")
         peers.world.advance(by: .seconds(60))
-        expect(peers.second != lost)
+        expectNotEqual(peers.second, lost)
         try expectEqual(peers.health("web").first?["Checks"]?.elements.first?["Status"]?.text, "critical")
         try peers.deregister("web")
         try expect(peers.health("web").isEmpty)
@@ -140,8 +152,10 @@ struct PeeringReplicationTests {
         let body = #"{"Name":"q","Service":{"Service":"web","Failover":{"Targets":[{"Peer":"one"}]}}}"#
         _ = try peers.world.json("POST", "/v1/query", body, at: peers.second)
         let answer = try peers.world.json("GET", "/v1/query/q/execute", at: peers.second)
-        expect(answer["Nodes"]?.elements.count == 1 && answer["Failovers"] == .number("1"))
-        expect(answer["Datacenter"]?.text == "" && answer["PeerName"]?.text == "one")
+        expectEqual(answer["Nodes"]?.elements.count, 1)
+        expectEqual(answer["Failovers"], .number("1"))
+        expectEqual(answer["Datacenter"]?.text, "")
+        expectEqual(answer["PeerName"]?.text, "one")
     }
 
     @Test func dns_findsWhatPeersExport() throws {

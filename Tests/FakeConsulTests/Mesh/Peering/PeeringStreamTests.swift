@@ -27,14 +27,15 @@ struct PeeringStreamTests {
         let (one, two) = (
             try world.json("GET", "/v1/peering/one", at: second), try world.json("GET", "/v1/peering/two", at: first)
         )
-        expect(one["State"]?.text == "ACTIVE" && two["State"]?.text == "ACTIVE")
+        expectEqual(one["State"]?.text, "ACTIVE")
+        expectEqual(two["State"]?.text, "ACTIVE")
         expectEqual(one["PeerID"], two["ID"])
         let name = one["PeerServerName"]?.text ?? ""
-        expect(name.hasPrefix("server.dc1.peering."))
+        expect(name, hasPrefix: "server.dc1.peering.")
         expectEqual(one["Remote"]?["Datacenter"]?.text, "dc1")
         expectEqual(one["Meta"]?["a"]?.text, "b")
-        expect(one["StreamStatus"]?["LastHeartbeat"] != .null)
-        expect(two["PeerServerAddresses"] == nil)
+        expectNotEqual(one["StreamStatus"]?["LastHeartbeat"], .null)
+        expectNil(two["PeerServerAddresses"])
         expectEqual(two["Remote"]?["Datacenter"]?.text, "dc2")
     }
 

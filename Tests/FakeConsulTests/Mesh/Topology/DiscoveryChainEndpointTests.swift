@@ -32,7 +32,7 @@ struct DiscoveryChainEndpointTests {
             put(#"{"Kind":"service-splitter","Name":"a","Splits":[{"Weight":50},{"Weight":50,"Service":"b"}]}"#), "ok")
         let splits = try chain("a")["Nodes"]?["splitter:a.default.default"]?["Splits"]?.elements ?? []
         expectEqual(splits.map { $0["Weight"]?.shown }, ["50", "20", "30"])
-        try expect(chain("a")["Nodes"]?["splitter:b.default.default"] == nil)
+        try expectNil(chain("a")["Nodes"]?["splitter:b.default.default"])
     }
 
     @Test func circlesOfRedirects_areRefused() {
@@ -64,7 +64,8 @@ struct DiscoveryChainEndpointTests {
     @Test func externalServices_haveTheirOwnName() throws {
         expectEqual(put(#"{"Kind":"service-defaults","Name":"a","ExternalSNI":"x.example"}"#), "ok")
         let target = try chain("a")["Targets"]?["a.default.default.dc1"]
-        expect(target?["SNI"]?.shown == "x.example" && target?["External"] == .bool(true))
+        expectEqual(target?["SNI"]?.shown, "x.example")
+        expectEqual(target?["External"], .bool(true))
         expectEqual(
             put(#"{"Kind":"service-resolver","Name":"a","Subsets":{"v1":{}}}"#),
             #"service "a" has an external SNI set; cannot define subsets for external services"#)
@@ -88,7 +89,7 @@ struct DiscoveryChainEndpointTests {
     @Test func referencedJWTProvider_mustExist_andCannotBeDeleted() {
         let body =
             #"{"Kind":"service-intentions","Name":"a","JWT":{"Providers":[{"Name":"p"}]},"Sources":[{"Name":"b","Action":"allow"}]}"#
-        expect(put(body).contains("Referenced JWT Provider does not exist. Provider Name: p"))
+        expect(put(body), contains: "Referenced JWT Provider does not exist. Provider Name: p")
         expectEqual(put(#"{"Kind":"jwt-provider","Name":"p","JSONWebKeySet":{"Local":{"Filename":"x"}}}"#), "ok")
         expectEqual(put(body), "ok")
         expectEqual(
@@ -102,11 +103,11 @@ struct DiscoveryChainEndpointTests {
         let index = world.index("/v1/discovery-chain/a") ?? 0
         let waiting = world.submit("GET", "/v1/discovery-chain/a?index=\(index)&wait=10s")
         _ = put(#"{"Kind":"service-resolver","Name":"c"}"#)
-        expect(world.answer(to: waiting, within: .milliseconds(100)) == nil)
+        expectNil(world.answer(to: waiting, within: .milliseconds(100)))
         _ = put(#"{"Kind":"service-resolver","Name":"b","ConnectTimeout":"9s"}"#)
         let answer = world.answer(to: waiting, within: .milliseconds(100))
         let body = String(decoding: answer?.0.body ?? [], as: UTF8.self)
-        expect(body.contains("9s"))
+        expect(body, contains: "9s")
     }
 
     @Test func splitter_isRefused_whenTheChainHasTooManySplits() {

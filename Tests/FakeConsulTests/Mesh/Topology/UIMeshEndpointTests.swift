@@ -52,7 +52,8 @@ struct UIMeshEndpointTests {
         world.write("/v1/connect/intentions/exact?source=web&destination=db", #"{"Action":"allow"}"#)
         try expectEqual(neighbours("web", "Upstreams"), ["db specific-intention true"])
         let found = try world.json("/v1/internal/ui/service-topology/web?kind=")
-        expect(found["TransparentProxy"]?.canonical == "true" && found["Protocol"]?.text == "tcp")
+        expectEqual(found["TransparentProxy"]?.canonical, "true")
+        expectEqual(found["Protocol"]?.text, "tcp")
     }
 
     @Test func upstream_withoutInstances_isShownForItsEntries() throws {
@@ -88,11 +89,13 @@ struct UIMeshEndpointTests {
         ("/gateway-services-nodes/", "Missing gateway name"), ("/gateway-intentions/", "Missing gateway name"),
     ]) func read_isRefused(_ target: String, _ message: String) {
         let answer = world.text("GET", "/v1/internal/ui" + target)
-        expect(answer.status == 400 && answer.text == message)
+        expectEqual(answer.status, 400)
+        expectEqual(answer.text, message)
     }
 
     @Test func apiGateway_withoutAnEntry_isAnError() {
         let answer = world.text("GET", "/v1/internal/ui/service-topology/gw?kind=api-gateway")
-        expect(answer.status == 500 && answer.text == "not an APIGateway")
+        expectEqual(answer.status, 500)
+        expectEqual(answer.text, "not an APIGateway")
     }
 }

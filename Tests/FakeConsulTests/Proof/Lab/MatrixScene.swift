@@ -110,23 +110,26 @@ struct MatrixScene {
         if !cell.otherTexts.isEmpty, answer.status == 500, isOne(of: cell.otherTexts, answer.text, matrix) { return [] }
         var problems: [String] = []
         func expect(_ holds: Bool, _ problem: String) { if !holds { problems.append(problem) } }
-        expect(answer.status == cell.status, "status \(answer.status), not \(cell.status): \(answer.text.prefix(120))")
+        expectEqual(
+            answer.status, cell.status, "status \(answer.status), not \(cell.status): \(answer.text.prefix(120))")
         guard problems.isEmpty else { return problems }
         if !cell.texts.isEmpty { expect(isOne(of: cell.texts, answer.text, matrix), "text \(answer.text)") }
         let hold = cell.hold ?? 0...0.05
         expect(hold.contains(answer.seconds), "after \(answer.seconds) s, not \(hold)")
-        if let known = cell.knownLeader { expect(answer.header("X-Consul-Knownleader") == known, "KL is not \(known)") }
+        if let known = cell.knownLeader {
+            expectEqual(answer.header("X-Consul-Knownleader"), known, "KL is not \(known)")
+        }
         if let contact = cell.lastContact {
             let value = answer.header("X-Consul-Lastcontact").flatMap { Int($0) }
             let isRight = contact == "zero" ? value == 0 : value.map { $0 > 0 || cell.knownLeader == "true" } ?? false
             expect(isRight, "last contact is \(value.map(String.init) ?? "missing"), not \(contact)")
         }
         if let cache = cell.cache, !racingTargets.contains(row.target) {
-            expect(answer.header("X-Cache") == cache, "X-Cache is not \(cache)")
+            expectEqual(answer.header("X-Cache"), cache, "X-Cache is not \(cache)")
         }
         switch cell.body {
-        case "leader"?: expect(answer.text == "\"\(leaderAddress)\"", "body \(answer.text)")
-        case let body?: expect(answer.text == body, "body \(answer.text)")
+        case "leader"?: expectEqual(answer.text, "\"\(leaderAddress)\"", "body \(answer.text)")
+        case let body?: expectEqual(answer.text, body, "body \(answer.text)")
         case nil: break
         }
         return problems + headerProblems(answer, row)

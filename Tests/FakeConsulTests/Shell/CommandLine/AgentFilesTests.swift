@@ -35,7 +35,7 @@ import Testing
         let run = ["run", "-dev", "-auto-reload-config", "-config-file=agent.hcl", "--", "sh", "-c", script]
         let outcome = try await BuiltCommand.run(run + [BuiltCommand.path], in: URL(fileURLWithPath: folder.path))
         expectEqual(outcome.output, "has a PID file\nthe watch saw 1 index\nlate\nstatus 1\n")
-        expect(outcome.errors.contains("Error reloading: Unexpected response code: 500 (failed to parse agent.hcl: "))
+        expect(outcome.errors, contains: "Error reloading: Unexpected response code: 500 (failed to parse agent.hcl: ")
         try expect(!Files.names(in: folder.path).contains("pid"))
     }
 }

@@ -71,10 +71,12 @@ import Testing
     @Test func run_endsWithTheStatusOfItsCommand() async throws {
         try await expectEqual(script("exit 0").status, 0)
         let failed = try await script("exit 7")
-        expect(failed.status == 7 && failed.errors.contains("-sim-seed"))
+        expectEqual(failed.status, 7)
+        expect(failed.errors, contains: "-sim-seed")
         try await expectEqual(script("kill -TERM $$").status, 143)
         let unknown = try await run(["run", "--", "no-such-command"])
-        expect(unknown.status == 127 && unknown.errors.contains("executable file not found"))
+        expectEqual(unknown.status, 127)
+        expect(unknown.errors, contains: "executable file not found")
         try await expectEqual(run(["run"]).status, 1)
     }
 
@@ -88,25 +90,30 @@ import Testing
 
     @Test func scenario_livesAsLongAsItsCommand() async throws {
         let early = try await run(["scenario", "run", "leader-loss", "--", "true"])
-        expect(early.status == 1 && early.errors.contains("before the first step"), "\(early)")
+        expectEqual(early.status, 1, "\(early)")
+        expect(early.errors, contains: "before the first step", "\(early)")
         let held = try await run(["scenario", "run", "leader-loss", "--", "sleep", "7"])
         expectEqual(held.status, 0, "\(held)")
         let failed = try await run(["scenario", "run", "leader-loss", "--", "sh", "-c", "sleep 6; exit 7"])
-        expect(failed.status == 2 && failed.errors.contains("-seed 1 -- sh -c 'sleep 6; exit 7'"), "\(failed)")
+        expectEqual(failed.status, 2, "\(failed)")
+        expect(failed.errors, contains: "-seed 1 -- sh -c 'sleep 6; exit 7'", "\(failed)")
     }
 
     @Test func run_setsTheAddresses_forItsCommand() async throws {
         let outcome = try await script("env | grep ^CONSUL_ | sort", "-sim-servers=3", "-sim-token=secret")
         let names = outcome.output.split(separator: "\n").map { $0.prefix { $0 != "=" } }
         expectEqual(names, ["CONSUL_DNS_ADDR", "CONSUL_HTTP_ADDR", "CONSUL_SIM_ADDR", "CONSUL_SIM_TOKEN"])
-        expect(outcome.status == 0 && outcome.errors.isEmpty)
+        expectEqual(outcome.status, 0)
+        expect(outcome.errors.isEmpty)
     }
 
     @Test func run_hasItselfOnThePathOfItsCommand_once() async throws {
         let nested = #""$0" run -- fake-consul sim seed && "$0" run -- printenv PATH && echo "$PATH""#
         let outcome = try await script(nested)
         let lines = outcome.output.split(separator: "\n")
-        expect(outcome.status == 0 && lines.count == 3 && lines.last == lines.dropLast().last, "\(outcome)")
+        expectEqual(outcome.status, 0, "\(outcome)")
+        expectEqual(lines.count, 3, "\(outcome)")
+        expectEqual(lines.last, lines.dropLast().last, "\(outcome)")
     }
 
     @Test func run_letsItsCommandTalkToAClientAgent() async throws {
@@ -129,8 +136,9 @@ import Testing
         defer { withExtendedLifetime(folder) {} }
         let outcome = try await BuiltCommand.run(
             ["run", "--", "sh", "-c", story, BuiltCommand.path], in: URL(fileURLWithPath: folder.path))
-        expect(outcome.output.contains("It is neither read nor changed: files=d/raft/raft.db"), "\(outcome)")
-        expect(outcome.output.hasPrefix("metrics\n") && outcome.output.contains("Caught: signal=interrupt"))
+        expect(outcome.output, contains: "It is neither read nor changed: files=d/raft/raft.db", "\(outcome)")
+        expect(outcome.output, hasPrefix: "metrics\n")
+        expect(outcome.output, contains: "Caught: signal=interrupt")
     }
 
     @Test func recordingOfAKilledProcess_replays() async throws {
@@ -139,17 +147,18 @@ import Testing
         let story = #""$0" sim crash leader && "$0" sim advance 30s && "$0" sim heal && kill -9 $PPID"#
         _ = try await script(story, "-sim-servers=3", "-sim-record=\(file)")
         let replay = try await run(["replay", file])
-        expect(replay.status == 0 && replay.output.contains("The same happened"), "\(replay)")
+        expectEqual(replay.status, 0, "\(replay)")
+        expect(replay.output, contains: "The same happened", "\(replay)")
         let part = try await run(["replay", "-until-trace", "process", "-until=1h", file])
         expectEqual(part.status, 0, "\(part)")
-        try await expect(run(["replay", BuiltCommand.path]).errors.contains("not a recording"))
+        try await expect(run(["replay", BuiltCommand.path]).errors, contains: "not a recording")
     }
 
     @Test func sim_works_whenTheLeaderIsDown() async throws {
         let outcome = try await script(
             #""$0" sim crash leader && "$0" sim restart all && "$0" sim heal && "$0" sim status"#)
         expectEqual(outcome.status, 0, "\(outcome)")
-        expect(outcome.output.contains("running"), "\(outcome)")
+        expect(outcome.output, contains: "running", "\(outcome)")
         expectEqual(outcome.errors, "")
     }
 
@@ -159,8 +168,9 @@ import Testing
         let crash = #"unset CONSUL_SIM_ADDR; "$0" sim crash leader"#
         let inner = #""$0" run \#(options.joined(separator: " ")) -- sh -c '\#(crash)' "$0""#
         let outcome = try await script(inner, options[0], options[1], options[2])
-        expect(outcome.status == 1 && outcome.errors.contains("Several simulations are running"), "\(outcome)")
-        expect(outcome.errors.contains("s1, s2"), "\(outcome)")
+        expectEqual(outcome.status, 1, "\(outcome)")
+        expect(outcome.errors, contains: "Several simulations are running", "\(outcome)")
+        expect(outcome.errors, contains: "s1, s2", "\(outcome)")
     }
 
     @Test func sim_refusesWithTheReason() async throws {
@@ -172,7 +182,8 @@ import Testing
         ]
         for (arguments, words) in refusals {
             let outcome = try await script("\"$0\" sim \(arguments)")
-            expect(outcome.status == 1 && outcome.errors.contains(words), "\(arguments): \(outcome)")
+            expectEqual(outcome.status, 1, "\(arguments): \(outcome)")
+            expect(outcome.errors.contains(words), "\(arguments): \(outcome)")
         }
     }
 }

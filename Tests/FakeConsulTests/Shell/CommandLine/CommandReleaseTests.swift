@@ -21,10 +21,11 @@ import Testing
 
     @Test func command_isUnknown_beforeItsRelease() async throws {
         try await expectEqual(run("resource", release: "1.16").status, 127)
-        try await expect(run("resource").errors.hasPrefix("Usage: consul resource <subcommand>"))
+        try await expect(run("resource").errors, hasPrefix: "Usage: consul resource <subcommand>")
         let decode = try await run("snapshot", "decode", "none", release: "1.18")
-        expect(decode.status == 1 && decode.errors.hasPrefix("Usage: consul snapshot <subcommand>"), "\(decode)")
-        try await expect(run("snapshot", "decode", "none").errors.hasPrefix("Error opening snapshot file: "))
+        expectEqual(decode.status, 1, "\(decode)")
+        expect(decode.errors, hasPrefix: "Usage: consul snapshot <subcommand>", "\(decode)")
+        try await expect(run("snapshot", "decode", "none").errors, hasPrefix: "Error opening snapshot file: ")
         let unknown = try await run("version", release: "1.15")
         expectEqual(unknown.errors, "CONSUL_SIM_CONSUL_VERSION: must be \(ConsulRelease.form), not \"1.15\"\n")
     }
@@ -43,11 +44,11 @@ import Testing
         }
         let id = "11111111-2222-3333-4444-555555555555"
         try await expect(
-            token("create", "-name=a", "-accessor=\(id)", "-service-identity=web").hasPrefix("Name:             a\n"))
-        try await expect(token("update", "-accessor-id=\(id)", "-description=x").hasPrefix("Name:             a\n"))
-        try await expect(token("update", "-accessor-id=\(id)", "-name=b").hasPrefix("Name:             b\n"))
+            token("create", "-name=a", "-accessor=\(id)", "-service-identity=web"), hasPrefix: "Name:             a\n")
+        try await expect(token("update", "-accessor-id=\(id)", "-description=x"), hasPrefix: "Name:             a\n")
+        try await expect(token("update", "-accessor-id=\(id)", "-name=b"), hasPrefix: "Name:             b\n")
         try await expect(
-            run("acl", "token", "create", "-name=a").errors.hasPrefix("flag provided but not defined: -name"))
+            run("acl", "token", "create", "-name=a").errors, hasPrefix: "flag provided but not defined: -name")
         await consul.stop()
     }
 
@@ -73,11 +74,11 @@ import Testing
         let consul = try await FakeConsul.start(configuration: #"simulation { consul_version = "1.22" }"#)
         folder.write(Array(#"Kind = "mesh" ValidateClusters = true"#.utf8), to: "mesh.hcl")
         let old = try await run("config", "write", "mesh.hcl", release: "1.16", at: consul)
-        expect(old.errors.contains(#"invalid config key "ValidateClusters""#), "\(old)")
+        expect(old.errors, contains: #"invalid config key "ValidateClusters""#, "\(old)")
         try await expectEqual(
             run("config", "write", "mesh.hcl", at: consul).output, "Config entry written: mesh/mesh\n")
         let read = try await run("config", "read", "-kind=mesh", "-name=mesh", at: consul)
-        expect(read.output.contains(#""ValidateClusters": true"#), "\(read)")
+        expect(read.output, contains: #""ValidateClusters": true"#, "\(read)")
         await consul.stop()
     }
 
@@ -101,7 +102,7 @@ import Testing
             "acl", "role", "update", "-id", created["ID"]?.text ?? "", "-replace-templated-policy=builtin/node",
             "-var=name:n1", at: consul, token: secret)
         let end = "Templated Policies:\n   builtin/node\n      Name: n1\n      Datacenters: all\n\n"
-        expect(updated.output.hasSuffix(end), "\(updated)")
+        expect(updated.output, hasSuffix: end, "\(updated)")
         await consul.stop()
     }
 
@@ -110,7 +111,7 @@ import Testing
         await consul.kv.put("a", "b")
         try await expectEqual(run("snapshot", "save", "a.snap", at: consul).status, 0)
         let lines = try await run("snapshot", "decode", "a.snap").output.split(separator: "\n")
-        expect(lines.first?.hasPrefix(#"{"Data":{"Version":1,"ID":""#) == true, "\(lines)")
+        expectEqual(lines.first?.hasPrefix(#"{"Data":{"Version":1,"ID":""#), true, "\(lines)")
         let entry = #"{"LockIndex":0,"Key":"","Flags":0,"Value":null,"CreateIndex":0,"ModifyIndex":0}"#
         expect(
             lines.contains { $0 == #"{"Data":{"Datacenter":"","Op":"","DirEnt":\#(entry),"Token":""},"Type":"KVS"}"# })

@@ -49,13 +49,13 @@ import Testing
         let written = try await run(put + ["-ca-file=consul-agent-ca.pem", "a", "b"])
         expectEqual(written.output, "Success! Data written to: a\n", "\(written)")
         await expectEqual(consul.kv.get("a")?.text, "b")
-        try await expect(run(put + ["a", "c"]).errors.hasSuffix("certificate signed by unknown authority\n"))
+        try await expect(run(put + ["a", "c"]).errors, hasSuffix: "certificate signed by unknown authority\n")
         let mistakes = [
             (address, "Unexpected response code: 400 (Client sent an HTTP request to an HTTPS server.)\n"),
             ("https://" + consul.address, "http: server gave HTTP response to HTTPS client\n"),
         ]
         for (address, words) in mistakes {
-            try await expect(run(["kv", "get", "-http-addr=" + address, "a"]).errors.hasSuffix(words))
+            try await expect(run(["kv", "get", "-http-addr=" + address, "a"]).errors, hasSuffix: words)
         }
         await consul.stop()
     }
@@ -103,7 +103,8 @@ import Testing
         ]
         for (address, words) in cases {
             let outcome = try await run(["kv", "get", "-http-addr", address, "a"])
-            expect(outcome.status == 1 && outcome.errors == "Error querying Consul agent: \(words)\n")
+            expectEqual(outcome.status, 1)
+            expectEqual(outcome.errors, "Error querying Consul agent: \(words)\n")
         }
         let outcome = try await run(["members"], environment: ["CONSUL_HTTP_ADDR": "ftp://localhost"])
         expectEqual(outcome.errors, "Error connecting to Consul agent: Unknown protocol scheme: ftp\n")
@@ -131,19 +132,20 @@ import Testing
         ]
         for (environment, errors) in cases {
             let outcome = try await run(["catalog", "nodes"], at: consul, environment: environment)
-            expect(outcome.errors.hasSuffix(errors), "\(environment): \(outcome)")
+            expect(outcome.errors, hasSuffix: errors, "\(environment): \(outcome)")
             expectEqual(outcome.status, environment["CONSUL_HTTP_SSL"] == nil ? 1 : 0, "\(environment)")
         }
         // The agent redirects from `//v1/...`, and a client repeats a write as a read.
         let write = try await run(["kv", "put", "a", "b"], environment: ["CONSUL_HTTP_ADDR": "http://\(address)/"])
-        expect(write.errors.hasPrefix("Error! Failed writing data: Unexpected response code: 404"), "\(write)")
+        expect(write.errors, hasPrefix: "Error! Failed writing data: Unexpected response code: 404", "\(write)")
         await consul.stop()
     }
 
     @Test func groupWithoutSubcommand_isAMistake() async throws {
         let outcome = try await run(["kv"])
-        expect(outcome.status == 1 && outcome.output.isEmpty)
-        expect(outcome.errors.hasPrefix("Usage: consul kv <subcommand>"), "\(outcome)")
+        expectEqual(outcome.status, 1)
+        expect(outcome.output.isEmpty)
+        expect(outcome.errors, hasPrefix: "Usage: consul kv <subcommand>", "\(outcome)")
     }
 
     @Test func token_isTheClosestOne() async throws {
@@ -181,9 +183,9 @@ import Testing
         let imported = try await run(["kv", "import", "-prefix=a/", pairs], at: consul)
         expectEqual(imported.output, "Imported: a/b/c/\nImported: a/d\n", "\(imported)")
         await expectEqual(consul.kv.get("a/b/c/")?.text, "1")
-        try await expect(run(["kv", "import", "{}"], at: consul).errors.hasPrefix("Cannot unmarshal data: json: "))
+        try await expect(run(["kv", "import", "{}"], at: consul).errors, hasPrefix: "Cannot unmarshal data: json: ")
         let refused = try await run(["kv", "import", "-prefix=/a", #"[{"key":"b","value":""}]"#], at: consul)
-        expect(refused.errors.hasSuffix("Invalid key. Key must not begin with a '/': /a/b\n"))
+        expect(refused.errors, hasSuffix: "Invalid key. Key must not begin with a '/': /a/b\n")
         await consul.stop()
     }
 
@@ -192,7 +194,8 @@ import Testing
     @Test func flagsAfterArguments_areArguments() async throws {
         let consul = try await FakeConsul.start()
         let late = try await run(["kv", "put", "a", "b", "-flags=3"], at: consul)
-        expect(late.status == 1 && late.errors == "Error! Too many arguments (expected 1 or 2, got 3)\n")
+        expectEqual(late.status, 1)
+        expectEqual(late.errors, "Error! Too many arguments (expected 1 or 2, got 3)\n")
         try await expectEqual(run(["kv", "put", "a", "-5"], at: consul).status, 0)
         await expectEqual(consul.kv.list().map(\.text), ["-5"])
         try await expectEqual(
@@ -217,7 +220,8 @@ import Testing
         ),
     ]) func brokenFlags_areRefusedInGosWords(_ arguments: [String], _ words: String) async throws {
         let outcome = try await run(arguments)
-        expect(outcome.status == 1 && outcome.errors.hasPrefix(words + "\nUsage:\n"), "\(outcome)")
+        expectEqual(outcome.status, 1, "\(outcome)")
+        expect(outcome.errors, hasPrefix: words + "\nUsage:\n", "\(outcome)")
     }
 
     @Test(arguments: [
@@ -233,8 +237,9 @@ import Testing
     ]) func someCommands_repeatWhyTheyRefuseFlags(_ arguments: [String], _ prefix: String, _ words: String) async throws
     {
         let outcome = try await run(arguments)
-        expect(outcome.status == 1 && outcome.errors.hasPrefix(words + "\nUsage:\n"), "\(outcome)")
-        expect(outcome.errors.hasSuffix("\n\(prefix)\(words)\n"), "\(outcome)")
+        expectEqual(outcome.status, 1, "\(outcome)")
+        expect(outcome.errors, hasPrefix: words + "\nUsage:\n", "\(outcome)")
+        expect(outcome.errors, hasSuffix: "\n\(prefix)\(words)\n", "\(outcome)")
     }
 
     // MARK: Files
@@ -244,12 +249,14 @@ import Testing
         let bytes = (0..<100_000).map { UInt8(truncatingIfNeeded: $0 &* $0 >> 3) }
         await expect(consul.kv.put("bytes", bytes: bytes, flags: 7))
         let saved = try await run(["snapshot", "save", "s.snap"], at: consul)
-        expect(saved.output.hasPrefix("Saved and verified snapshot to index "), "\(saved)")
+        expect(saved.output, hasPrefix: "Saved and verified snapshot to index ", "\(saved)")
         await consul.kv.put("bytes", "others")
         await consul.kv.put("new", "value")
         try await expectEqual(run(["snapshot", "restore", "s.snap"], at: consul).output, "Restored snapshot\n")
         let pairs = await consul.kv.list()
-        expect(pairs.map(\.key) == ["bytes"] && pairs.first?.value == bytes && pairs.first?.flags == 7)
+        expectEqual(pairs.map(\.key), ["bytes"])
+        expectEqual(pairs.first?.value, bytes)
+        expectEqual(pairs.first?.flags, 7)
         await consul.stop()
     }
 
@@ -263,10 +270,11 @@ import Testing
         let registered = try await run(["services", "register", "services.hcl"], at: consul)
         expectEqual(registered.output, "Registered service: web\nRegistered service: db\n", "\(registered)")
         let services = try JSONValue(parsing: await consul.send("GET", "/v1/agent/services").body)
-        expect(services["web"]?["Port"] == .number("80") && services["web"]?["Tags"] == .array([.string("a")]))
+        expectEqual(services["web"]?["Port"], .number("80"))
+        expectEqual(services["web"]?["Tags"], .array([.string("a")]))
         expectEqual(services["db-1"]?["Meta"]?["some_key"], .string("x"))
         try await consul.wait(for: .healthy("web"), within: .seconds(60))
-        await expect(consul.send("GET", "/v1/health/checks/web").text.contains(#""CheckID": "up""#))
+        await expect(consul.send("GET", "/v1/health/checks/web").text, contains: #""CheckID": "up""#)
         let removed = try await run(["services", "deregister", "services.hcl"], at: consul)
         expectEqual(removed.output, "Deregistered service: web\nDeregistered service: db-1\n", "\(removed)")
         await expectEqual(consul.send("GET", "/v1/agent/services").text, "{}")
@@ -297,8 +305,8 @@ import Testing
         let id = try require(JSONValue.reading(Array(created.output.utf8))?.text("AccessorID"))
         let read = try await run(
             ["acl", "token", "read", "-expanded", "-id=" + id], at: consul, environment: environment)
-        expect(read.output.contains("service \"web-sidecar-proxy\" {"), "\(read)")
-        expect(read.output.contains("node \"n1\" {"), "\(read)")
+        expect(read.output, contains: "service \"web-sidecar-proxy\" {", "\(read)")
+        expect(read.output, contains: "node \"n1\" {", "\(read)")
         await consul.stop()
     }
 }

@@ -12,7 +12,9 @@ import Testing
         let server = try TestHTTPServer()
         let client = try AgentClient(address: "http://127.0.0.1:\(server.port)/proxy")
         let answer = try client.send("PUT", "/a?b", Array("12345".utf8))
-        expect(answer.status == 200 && answer.text == "PUT /proxy/a 5" && answer.header("content-length") == "14")
+        expectEqual(answer.status, 200)
+        expectEqual(answer.text, "PUT /proxy/a 5")
+        expectEqual(answer.header("content-length"), "14")
         expectEqual(client.url(of: "/a"), "http://127.0.0.1:\(server.port)/proxy/a")
         try expectEqual(client.redirected.send("GET", "/a").text, "GET /a 0")
         server.stop()
@@ -23,7 +25,7 @@ import Testing
         let server = try TestHTTPServer()
         let proxy = "http://me:secret@127.0.0.1:\(server.port)"
         let client = try AgentClient(address: "192.0.2.1:8500") { $0 == "HTTP_PROXY" ? proxy : nil }
-        try expect(client.send("GET", "/a").text.hasSuffix("/a 0"))
+        try expect(client.send("GET", "/a").text, hasSuffix: "/a 0")
         server.stop()
     }
 
@@ -55,7 +57,8 @@ import Testing
             count += piece.count
             return count < 1 << 20
         }
-        expect(answer.body.isEmpty && (1 << 20..<8 << 20).contains(count))
+        expect(answer.body.isEmpty)
+        expect(count, isIn: 1 << 20..<8 << 20)
         server.stop()
     }
 

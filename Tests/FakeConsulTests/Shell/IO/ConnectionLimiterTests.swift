@@ -8,10 +8,13 @@ import Testing
 struct ConnectionLimiterTests {
     @Test func client_isRefused_whenItHasTooMany() {
         let limiter = ConnectionLimiter(maxPerClient: 2)
-        expect(limiter.admit("a") && limiter.admit("a") && !limiter.admit("a"))
+        expect(limiter.admit("a"))
+        expect(limiter.admit("a"))
+        expect(!limiter.admit("a"))
         expect(limiter.admit("b"))
         limiter.release("a")
-        expect(limiter.admit("a") && !limiter.admit("a"))
+        expect(limiter.admit("a"))
+        expect(!limiter.admit("a"))
     }
 
     @Test func clients_areAdmitted_withoutALimit() {

@@ -70,8 +70,8 @@ import Testing
         let start = loop.clock.now
         loop.perform {}
         loop.run()
-        expect(core.runs >= 5)
-        expect(loop.clock.now - start >= .microseconds(1200))
+        expectAtLeast(core.runs, 5)
+        expectAtLeast(loop.clock.now - start, .microseconds(1200))
     }
 
     private final class Diary: EventLoop.Core, ReadinessHandler {

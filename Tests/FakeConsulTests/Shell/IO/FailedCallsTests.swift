@@ -24,7 +24,7 @@ import Testing
         var connected: TestClient? = try TestClient(to: address)
         try TestClient(acceptedBy: listener).reset()
         closeDescriptor(listener)
-        expect(connected?.isReset() == true)
+        expectEqual(connected?.isReset(), true)
         connected = nil
         let ports = try [false, true].map { isBlocking in
             let client = try Sockets.open(AF_INET, .stream)

@@ -11,7 +11,7 @@ struct FilesTests {
 
     @Test func replacedFile_isReadBack() throws {
         let path = folder.path + "/f"
-        try expect(Files.read(path) == nil)
+        try expectNil(Files.read(path))
         let content = (0..<70_000).map { UInt8(truncatingIfNeeded: $0) }
         try Files.replace(path, with: content, syncs: true)
         try expectEqual(Files.read(path), content)

@@ -61,8 +61,8 @@ import Testing
         expect(server.eventually { owner, _ in owner.parkedCount == 1 })
         _ = server.onLoop { owner, _ in owner.answerParked("woken") }
         let rest = client.readToEnd()
-        expect(rest.hasPrefix(answer("woken") + answer("GET /a 0") + "HTTP/1.0 200 OK\r\n"))
-        expect(rest.hasSuffix("GET /z 0"))
+        expect(rest, hasPrefix: answer("woken") + answer("GET /a 0") + "HTTP/1.0 200 OK\r\n")
+        expect(rest, hasSuffix: "GET /z 0")
         server.stop()
     }
 
@@ -80,8 +80,8 @@ import Testing
         let client = try TestClient(port: server.port)
         try client.send(String(repeating: get, count: 1000) + "GET /last HTTP/1.0\r\n\r\n")
         let text = client.readToEnd()
-        expect(text.hasPrefix(String(repeating: answer("GET /a 0"), count: 1000)))
-        expect(text.hasSuffix("GET /last 0"))
+        expect(text, hasPrefix: String(repeating: answer("GET /a 0"), count: 1000))
+        expect(text, hasSuffix: "GET /last 0")
         server.stop()
     }
 
@@ -118,7 +118,7 @@ import Testing
         let server = try TestHTTPServer()
         let client = try TestClient(port: server.port)
         try client.send("nonsense\r\n")
-        expect(client.readToEnd().hasSuffix("Connection: close\r\n\r\n400 Bad Request"))
+        expect(client.readToEnd(), hasSuffix: "Connection: close\r\n\r\n400 Bad Request")
         let silent = try TestClient(port: server.port)
         silent.endOutput()
         expectEqual(silent.readToEnd(), "")
@@ -146,7 +146,8 @@ import Testing
         try client.send("GET /big HTTP/1.1\r\nHost: x\r\n\r\nGET /last HTTP/1.0\r\n\r\n")
         expect(server.eventually { _, http in http.connectionCount == 1 })
         let text = client.readToEnd()
-        expect(text.utf8.count > 8 << 20 && text.hasSuffix("GET /last 0"))
+        expectGreaterThan(text.utf8.count, 8 << 20)
+        expect(text, hasSuffix: "GET /last 0")
         server.stop()
     }
 
@@ -155,7 +156,7 @@ import Testing
         let client = try TestClient(port: server.port)
         try client.send("GET /stream HTTP/1.1\r\nHost: x\r\n\r\n" + get)
         let text = client.read(until: "GET /a 0")
-        expect(text.hasSuffix("\r\n\r\n3\r\none\r\n3\r\ntwo\r\n0\r\n\r\n" + answer("GET /a 0")))
+        expect(text, hasSuffix: "\r\n\r\n3\r\none\r\n3\r\ntwo\r\n0\r\n\r\n" + answer("GET /a 0"))
         server.stop()
     }
 

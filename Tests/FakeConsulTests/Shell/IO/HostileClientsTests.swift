@@ -57,7 +57,7 @@ import Testing
                 try exchange(put("whole", "v").replacing("Host: x", with: "Host: x\r\nConnection: close"), with: consul)
             ), 200)
         await expectEqual(consul.kv.get("whole")?.text, "v")
-        await expect(consul.kv.get("half") == nil)
+        await expectNil(consul.kv.get("half"))
         withExtendedLifetime(open) {}
         await consul.stop()
     }
@@ -70,7 +70,7 @@ import Testing
         client.endOutput()
         let answer = client.readToEnd()
         expectEqual(status(answer), 500, "\(answer)")
-        expect(answer.hasSuffix("unexpected EOF"), "\(answer)")
+        expect(answer, hasSuffix: "unexpected EOF", "\(answer)")
         do {
             let gone = try self.client(of: consul)
             try gone.send(put("gone", "abc", length: 10))
@@ -85,8 +85,8 @@ import Testing
         let consul = try await FakeConsul.start(seed: 1)
         let answer = try exchange(put("long", "abcdef junk\r\n\r\n", length: 3), with: consul)
         expectEqual(status(answer), 200)
-        expect(answer.contains("\r\n\r\ntrue"))
-        expect(answer.hasSuffix("Connection: close\r\n\r\n400 Bad Request"), "\(answer)")
+        expect(answer, contains: "\r\n\r\ntrue")
+        expect(answer, hasSuffix: "Connection: close\r\n\r\n400 Bad Request", "\(answer)")
         await expectEqual(consul.kv.get("long")?.text, "abc")
         await consul.stop()
     }
@@ -101,7 +101,7 @@ import Testing
         client.endOutput()
         let answer = client.readToEnd()
         expectEqual(status(answer), 500, "\(answer)")
-        await expect(consul.kv.get("chunks") == nil)
+        await expectNil(consul.kv.get("chunks"))
         await expect(consul.kv.put("after", "v"))
         await consul.stop()
     }
@@ -114,8 +114,8 @@ import Testing
         try client.send("PUT /v1/kv/x HTTP/1.1\r\nHost: x\r\nContent-Length: 104857600\r\n\r\n")
         let answer = client.read(until: "kv_max_value_size.")
         expectEqual(status(answer), 413, "\(answer)")
-        expect(answer.contains("Request body(104857600 bytes) too large, max size: 524288 bytes. See "), "\(answer)")
-        await expect(consul.kv.get("x") == nil)
+        expect(answer, contains: "Request body(104857600 bytes) too large, max size: 524288 bytes. See ", "\(answer)")
+        await expectNil(consul.kv.get("x"))
         await consul.stop()
     }
 
@@ -128,9 +128,9 @@ import Testing
         try client.send(String(repeating: chunk, count: RequestSettings.minBodyLimit / 0x10000) + last)
         let answer = client.readToEnd()
         expectEqual(status(answer), 413, "\(answer)")
-        expect(answer.hasSuffix("Max allowed is 524288 bytes."), "\(answer)")
+        expect(answer, hasSuffix: "Max allowed is 524288 bytes.", "\(answer)")
         await expect(eventually { (try? client.send(last)) == nil }, "the connection is still open")
-        await expect(consul.kv.get("x") == nil)
+        await expectNil(consul.kv.get("x"))
         await expect(consul.kv.put("after", "v"))
         await consul.stop()
     }

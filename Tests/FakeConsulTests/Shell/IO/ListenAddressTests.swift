@@ -24,7 +24,8 @@ struct ListenAddressTests {
             http.close(ListenerID(1), resettingConnections: true)
             return try? http.listen(to: .tcp(ip: "127.0.0.1", port: port), as: ListenerID(1))
         }
-        expect(again == port && client.readToEnd() == "")
+        expectEqual(again, port)
+        expectEqual(client.readToEnd(), "")
         server.stop()
     }
 
@@ -35,12 +36,13 @@ struct ListenAddressTests {
         closeDescriptor(try address.open())
         let server = try TestHTTPServer(address: address)
         var status = stat()
-        expect(stat(path, &status) == 0 && status.st_mode & 0o777 == 0o600)
+        expectEqual(stat(path, &status), 0)
+        expectEqual(status.st_mode & 0o777, 0o600)
         let client = try TestClient(to: try require(SocketAddress(unixPath: path)))
         try client.send("GET /a HTTP/1.0\r\n\r\n")
-        expect(client.readToEnd().hasSuffix("GET /a 0"))
+        expect(client.readToEnd(), hasSuffix: "GET /a 0")
         server.stop()
-        expect(stat(path, &status) != 0)
+        expectNotEqual(stat(path, &status), 0)
     }
 
     @Test func badPermissions_areRefused_inConsulsWords() {

@@ -21,7 +21,8 @@ struct RotatingFileTests {
     ]) func name_hasTheTimeInIt(_ path: String, _ name: String) throws {
         let file = try RotatingFile(folder.path + path, RotatingFile.Limits()) { Instant(nanoseconds: 1_000) }
         try file.write([line("one")])
-        try expect(names() == [name] && content(name) == "one\n")
+        try expectEqual(names(), [name])
+        try expectEqual(content(name), "one\n")
         expectEqual(folder.permissions(of: name).map { $0 & 0o777 }, 0o640)
     }
 
@@ -62,7 +63,8 @@ struct RotatingFileTests {
             clock.now = clock.now + .seconds(1)
             try file.write([line("x")])
         }
-        try expect(names().count == left + 1 && names().contains("other-1.log"))
+        try expectEqual(names().count, left + 1)
+        try expect(names(), contains: "other-1.log")
     }
 
     @Test func plainName_isAppendedTo_whereNothingRotates() throws {

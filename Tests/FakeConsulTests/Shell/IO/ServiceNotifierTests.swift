@@ -26,8 +26,11 @@ import Testing
         let messages = try heard(at: folder.path + "/s") { notifier in
             for state in [.ready, .reloading, .stopping] as [ServiceNotifier.State] { notifier.tell(state) }
         }
-        expect(messages.count == 3 && messages.first == "READY=1" && messages.last == "STOPPING=1")
-        expect(messages.count > 1 && messages[1].hasPrefix("RELOADING=1\nMONOTONIC_USEC="))
+        expectEqual(messages.count, 3)
+        expectEqual(messages.first, "READY=1")
+        expectEqual(messages.last, "STOPPING=1")
+        expectGreaterThan(messages.count, 1)
+        expect(messages[1], hasPrefix: "RELOADING=1\nMONOTONIC_USEC=")
     }
 
     @Test(.enabled(if: Platform.hasAbstractSockets)) func nameWithAnAt_isAnAbstractSocket() throws {
@@ -36,7 +39,7 @@ import Testing
     }
 
     @Test func missingSocket_isIgnored() {
-        expect(ServiceNotifier(socket: nil) == nil)
+        expectNil(ServiceNotifier(socket: nil))
         ServiceNotifier(socket: folder.path + "/none")?.tell(.ready)
     }
 

@@ -11,13 +11,14 @@ struct SocketAddressTests {
         ("fe80:0::1", "[fe80::1]:8500"), ("::ffff:10.0.0.1", "10.0.0.1:8500"),
     ]) func text_isGos(_ ip: String, _ text: String) throws {
         let address = try require(SocketAddress(ip: ip, port: 8500))
-        expect(address.text == text && address.port == 8500)
+        expectEqual(address.text, text)
+        expectEqual(address.port, 8500)
     }
 
     @Test func address_isNil_whenNotInDigits() {
-        expect(SocketAddress(ip: "localhost", port: 1) == nil)
-        expect(SocketAddress(ip: "1.2.3", port: 1) == nil)
-        expect(SocketAddress(unixPath: String(repeating: "x", count: 200)) == nil)
+        expectNil(SocketAddress(ip: "localhost", port: 1))
+        expectNil(SocketAddress(ip: "1.2.3", port: 1))
+        expectNil(SocketAddress(unixPath: String(repeating: "x", count: 200)))
     }
 
     @Test func unixAddress_hasConsulsText() throws {

@@ -19,7 +19,8 @@ import Testing
         var room = [UInt8](repeating: 0, count: 1000)
         let count = try room.withUnsafeMutableBytes { try Sockets.receive(receiver, into: $0) }
         let text = String(decoding: room.prefix(count), as: UTF8.self)
-        expect(text.hasPrefix("<157>Jan  2 15:04:05 consul[") && text.hasSuffix("]: hello"))
+        expect(text, hasPrefix: "<157>Jan  2 15:04:05 consul[")
+        expect(text, hasSuffix: "]: hello")
     }
 
     @Test(arguments: ["LOCAL8", "LOCALX", "NOTHING", ""]) func unknownFacility_isRefused(_ name: String) {

@@ -81,7 +81,7 @@ import Testing
             try? bench.client.send(text)
             bench.client.endOutput()
         }
-        try expect(bench.accept().readToEnd() == text)
+        try expectEqual(bench.accept().readToEnd(), text)
     }
 
     @Test func crashOfTheProgram_resetsTheClient() throws {
@@ -107,7 +107,8 @@ import Testing
         try bench.client.send("question")
         expectEqual(program.read(until: "question"), "question")
         bench.change { $0.reset() }
-        expect(bench.client.isReset() && program.isReset())
+        expect(bench.client.isReset())
+        expect(program.isReset())
     }
 
     @Test func pausedConnection_isSilent_untilItGoesOn() throws {
@@ -131,6 +132,6 @@ import Testing
         try bench.client.send("question")
         let program = try bench.accept()
         expectEqual(program.read(until: "question"), "question")
-        expect(bench.loop.clock.now - start >= .milliseconds(30))
+        expectAtLeast(bench.loop.clock.now - start, .milliseconds(30))
     }
 }

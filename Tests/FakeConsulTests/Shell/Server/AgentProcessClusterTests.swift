@@ -67,7 +67,8 @@ import Testing
     @Test func loneAgent_keepsItsDataInTheDirectoryItself() throws {
         let process = try start(["-server", "-bootstrap"])
         process.host.close()
-        expect(!folder.content("data/node-id").isEmpty && !folder.content("data/raft/log").isEmpty)
+        expect(!folder.content("data/node-id").isEmpty)
+        expect(!folder.content("data/raft/log").isEmpty)
     }
 
     @Test func wrongDefinition_endsTheAgent() throws {
@@ -101,14 +102,14 @@ import Testing
     @Test func readyFile_isWrittenOnceThereAreLeaders() throws {
         let process = try start(["-sim-clients=1"])
         process.writeReadyFile()
-        expect(ready.hasSuffix(#""leaders":{"dc1":"127.0.0.1:8300"}}"# + "\n"))
+        expect(ready, hasSuffix: #""leaders":{"dc1":"127.0.0.1:8300"}}"# + "\n")
         process.host.close()
     }
 
     @Test func readyFile_ofAColdStart_isWrittenAtOnce() throws {
         let process = try start(["-sim-servers=3", "-sim-cold-start"])
         process.writeReadyFile()
-        expect(ready.hasSuffix(#""leaders":{"dc1":""}}"# + "\n"))
+        expect(ready, hasSuffix: #""leaders":{"dc1":""}}"# + "\n")
         process.host.close()
     }
 

@@ -31,7 +31,8 @@ import Testing
         expectEqual(stages, ["OperationStart", "OperationComplete", "OperationStart", "OperationComplete"])
         expectEqual(lines.map { $0.at("/payload/response/status")?.text }, [nil, "404", nil, "404"])
         let first = lines[0]
-        expect(first.at("/event_type")?.text == "audit" && first.at("/payload/type")?.text == "HTTPEvent")
+        expectEqual(first.at("/event_type")?.text, "audit")
+        expectEqual(first.at("/payload/type")?.text, "HTTPEvent")
         expectEqual(first.at("/payload/version")?.text, "1")
         expectEqual(first.at("/payload/request/operation")?.text, "GET")
         expectEqual(first.at("/payload/request/endpoint")?.text, "/v1/kv/a?token=<hidden>&recurse")
@@ -49,13 +50,14 @@ import Testing
             #"sink "s" { type = "file" path = "\#(folder.path)/audit.json" rotate_bytes = 200 rotate_max_files = 2 }"#
         _ = try await lines(sink, Array(repeating: "GET /v1/status/leader", count: 5))
         let names = try Files.names(in: folder.path)
-        expect(names.count == 3 && names.allSatisfy { $0.hasPrefix("audit-") && $0.hasSuffix(".json") })
+        expectEqual(names.count, 3)
+        expect(names.allSatisfy { $0.hasPrefix("audit-") && $0.hasSuffix(".json") })
     }
 
     @Test func filePath_isASink() async throws {
         let lines = try await lines(#"file_path = "\#(folder.path)/deep/audit.log""#, ["GET /v1/status/leader"])
         expect(lines.isEmpty)
-        expect(String(decoding: folder.content("deep/audit.log"), as: UTF8.self).contains("status/leader"))
+        expect(String(decoding: folder.content("deep/audit.log"), as: UTF8.self), contains: "status/leader")
     }
 
     @Test func agent_starts_whenTheSinkCannotBeOpened() async throws {
@@ -69,8 +71,8 @@ import Testing
             "-dev", #"-hcl=audit { enabled = true file_path = "/a" sink "x" { type = "syslog" path = "/b" } }"#,
         ])
         expectEqual(configuration.audit.sinks.map(\.path), ["/a"])
-        expect(warnings.contains(#""audit" is a Consul Enterprise configuration and will have no effect"#))
-        expect(warnings.contains(#"audit.sink "x" is left out: it needs type "file", format "json" and a path"#))
+        expect(warnings, contains: #""audit" is a Consul Enterprise configuration and will have no effect"#)
+        expect(warnings, contains: #"audit.sink "x" is left out: it needs type "file", format "json" and a path"#)
         expect(warnings.contains { $0.hasSuffix("Here the key is the path of an audit.sink.") })
     }
 }

@@ -8,6 +8,6 @@ import Testing
 struct CommandLineSupportTests {
     @Test func durations_areReadAsGoWritesThem() {
         expectEqual(Duration(goText: "1m30s"), .seconds(90))
-        expect(Duration(goText: "30") == nil)
+        expectNil(Duration(goText: "30"))
     }
 }

@@ -18,7 +18,7 @@ import Testing
         for agent in consul.agents {
             let address = try require(agent.httpsAddress)
             expectEqual(agent.httpsURL, "https://" + address)
-            try expect(ask(address, "/v1/agent/self").contains(#""NodeName": "\#(agent.node)""#))
+            try expect(ask(address, "/v1/agent/self"), contains: #""NodeName": "\#(agent.node)""#)
         }
         await consul.stop()
     }
@@ -33,7 +33,7 @@ import Testing
             """
         let consul = try await FakeConsul.start(configuration: configuration)
         let address = try require(consul.agents[0].httpsAddress)
-        try expect(ask(address, "/v1/status/leader", as: "client").contains("\"127.0.0.1:8300\""))
+        try expect(ask(address, "/v1/status/leader", as: "client"), contains: "\"127.0.0.1:8300\"")
         expectEqual((try? ask(address, "/v1/status/leader")) ?? "", "")
         await consul.stop()
     }
@@ -48,11 +48,11 @@ import Testing
         let start = try await secondsLeft()
         // The certificate ends on 2126-10-31. A Float32 carries seven digits.
         let now = await consul.now
-        expect(abs(start - Int(4_949_141_076 - now.seconds)) < 1000)
+        expectLessThan(abs(start - Int(4_949_141_076 - now.seconds)), 1000)
         await consul.advance(by: .seconds(1800))
         try await expectEqual(secondsLeft(), start)
         await consul.advance(by: .seconds(86_400 * 3))
-        expect(abs(start - (try await secondsLeft()) - 86_400 * 3) < 4000)
+        expectLessThan(abs(start - (try await secondsLeft()) - 86_400 * 3), 4000)
         await consul.stop()
     }
 
@@ -73,7 +73,7 @@ import Testing
         try put("server2")
         await expectEqual(consul.send("PUT", "/v1/agent/reload").status, 200)
         _ = try TLSTestClient(port: port, to: "server2.dc1.consul")
-        expect((try? TLSTestClient(port: port, to: "server.dc1.consul")) == nil)
+        expectNil(try? TLSTestClient(port: port, to: "server.dc1.consul"))
         await consul.stop()
     }
 
@@ -90,7 +90,7 @@ import Testing
             ports { grpc = -1 } tls { defaults { cert_file = "/absent" key_file = "/absent" verify_incoming = true } }
             """
         let consul = try await FakeConsul.start(configuration: configuration)
-        expect(consul.agents[0].httpsAddress == nil)
+        expectNil(consul.agents[0].httpsAddress)
         await consul.stop()
     }
 }

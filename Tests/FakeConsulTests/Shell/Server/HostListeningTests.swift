@@ -45,7 +45,7 @@ import Testing
         let served = try Served(["-sim-servers=2", "-sim-clients=1"])
         expectEqual(Set(served.ports).count, 3)
         for (port, name) in zip(served.ports, ["s1", "s2", "c1"]) {
-            try expect(TestClient.exchange("GET /v1/agent/self", at: port).contains(#""NodeName": "\#(name)""#))
+            try expect(TestClient.exchange("GET /v1/agent/self", at: port), contains: #""NodeName": "\#(name)""#)
         }
         served.stop()
     }
@@ -58,13 +58,13 @@ import Testing
         _ = client.readSome()
         _ = served.onLoop { $0.refuseConnections(to: 1, because: .process) }
         expect(isRefused(port))
-        try expect(TestClient.exchange("GET /v1/agent/self", at: served.ports[0]).contains("200 OK"))
+        try expect(TestClient.exchange("GET /v1/agent/self", at: served.ports[0]), contains: "200 OK")
         // Closed for two reasons, it is open when both are gone.
         _ = served.onLoop { $0.refuseConnections(to: 1, because: .wire) }
         _ = served.onLoop { $0.acceptConnections(to: 1, despite: .process) }
         expect(isRefused(port))
         _ = served.onLoop { $0.acceptConnections(to: 1, despite: .wire) }
-        try expect(TestClient.exchange("GET /v1/agent/self", at: port).contains(#""NodeName": "s2""#))
+        try expect(TestClient.exchange("GET /v1/agent/self", at: port), contains: #""NodeName": "s2""#)
         served.stop()
     }
 
@@ -76,7 +76,7 @@ import Testing
         try client.send("PUT /v1/agent/leave HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n")
         while served.onLoop({ $0.world.cluster.requests.open.isEmpty }) == true {}
         _ = served.onLoop { $0.jump(.by(.seconds(60))) { _ in } }
-        expect(client.readToEnd().hasPrefix("HTTP/1.1 200 OK"))
+        expect(client.readToEnd(), hasPrefix: "HTTP/1.1 200 OK")
         served.stop()
     }
 
@@ -105,7 +105,7 @@ import Testing
         thief.stop()
         // The next attempt comes by itself.
         while isRefused(served.ports[1]) {}
-        try expect(TestClient.exchange("GET /v1/agent/self", at: served.ports[1]).contains(#""NodeName": "s2""#))
+        try expect(TestClient.exchange("GET /v1/agent/self", at: served.ports[1]), contains: #""NodeName": "s2""#)
         served.stop()
     }
 
@@ -121,7 +121,7 @@ import Testing
             host.world.cluster.restart(host.world.cluster.agents[2])
             _ = host.run(upTo: host.loop.clock.now)
         }
-        try expect(TestClient.exchange("GET /v1/agent/self", at: port).contains(#""NodeName": "s3""#))
+        try expect(TestClient.exchange("GET /v1/agent/self", at: port), contains: #""NodeName": "s3""#)
         served.stop()
     }
 
@@ -129,7 +129,7 @@ import Testing
         let served = try Served(["-sim-servers=2"])
         _ = served.onLoop { $0.refuseConnections(to: 1, because: .process) }
         _ = served.onLoop { $0.reset() }
-        try expect(TestClient.exchange("GET /v1/agent/self", at: served.ports[1]).contains(#""NodeName": "s2""#))
+        try expect(TestClient.exchange("GET /v1/agent/self", at: served.ports[1]), contains: #""NodeName": "s2""#)
         served.stop()
     }
 
@@ -151,7 +151,8 @@ import Testing
     @Test func control_takesTheConfiguredAddress_orSaysWhyNot() throws {
         let first = try Served(["-http-port=0", "-sim-addr=[::1]:0"])
         let address = try require(first.onLoop { $0.simAddress })
-        expect(address.hasPrefix("[::1]:") && address != "[::1]:0")
+        expect(address, hasPrefix: "[::1]:")
+        expectNotEqual(address, "[::1]:0")
         #expect { try Served(["-http-port=0", "-sim-addr=\(address)"]) } throws: {
             ($0 as? IOError)?.message == "listen tcp \(address): bind: address already in use"
         }
@@ -161,11 +162,13 @@ import Testing
     @Test func control_takesAFreePort_ifTheStandardOneIsTaken() throws {
         let served = try (0..<2).map { _ in try Served([]) }
         let addresses = served.compactMap { $0.onLoop { $0.simAddress } }
-        expect(Set(addresses).count == 2 && !addresses.contains(""))
+        expectEqual(Set(addresses).count, 2)
+        expect(!addresses.contains(""))
         // Another test can have the port while the first one starts, and free it for the second.
         let other = try require(addresses.firstIndex { !$0.hasSuffix(":8400") })
         let banner = try require(served[other].onLoop { $0.bannerEnd })
-        expect(banner.contains("Port 8400 is taken") && banner.contains("CONSUL_SIM_ADDR=\(addresses[other])"))
+        expect(banner, contains: "Port 8400 is taken")
+        expect(banner, contains: "CONSUL_SIM_ADDR=\(addresses[other])")
         for one in served { one.stop() }
     }
 
@@ -181,7 +184,8 @@ import Testing
         let others = ["127.0.0.1:1", "127.0.0.1:\(stranger.port)", "127.0.0.1:\(open.ports[0])"]
         expectEqual(RunningSimulation.addresses(among: others + simulations + [silent]), simulations + [silent])
         let found = simulations.map(RunningSimulation.init)
-        expect(found[0].agents == ["s1", "s2"] && found[0].http == "127.0.0.1:\(open.ports[0])")
+        expectEqual(found[0].agents, ["s1", "s2"])
+        expectEqual(found[0].http, "127.0.0.1:\(open.ports[0])")
         expect(found[1].agents.isEmpty)
         stranger.stop()
         for one in [open, guarded] { one.stop() }
@@ -194,16 +198,18 @@ import Testing
         let ready = { served.onLoop { JSONValue.reading($0.readyFile)?.list("agents").count } }
         expectEqual(ready(), 51)
         let banner = try require(served.onLoop { $0.banner(seed: 7) })
-        expect(banner.contains("c1 to c50: 50 clients in 'dc1' (HTTP: 127.0.0.1:\(served.ports[1]) ...)"))
-        expect(banner.contains("c51 to c60: 10 clients in 'dc1' (no ports yet: `fake-consul sim listen c51`)"))
+        expect(banner, contains: "c1 to c50: 50 clients in 'dc1' (HTTP: 127.0.0.1:\(served.ports[1]) ...)")
+        expect(banner, contains: "c51 to c60: 10 clients in 'dc1' (no ports yet: `fake-consul sim listen c51`)")
         // Nothing answers for a dead agent.
         _ = served.onLoop { _ = try? $0.inject(Injection(.crash("c59"))) }
         let names = #"{"agents":["c1","c59","c60"]}"#
         let answer = try TestClient.exchange("POST /sim/v1/listeners", names, at: control)
         let agents = JSONValue.reading(Array((answer.components(separatedBy: "\r\n\r\n").last ?? "").utf8))
         let ports = try (agents?.elements ?? []).map { try TestClient.port(of: $0.list("http")[0].text) }
-        expect(ports.count == 3 && ports[0] == served.ports[1] && isRefused(ports[1]))
-        try expect(TestClient.exchange("GET /v1/agent/self", at: ports[2]).contains(#""NodeName": "c60""#))
+        expectEqual(ports.count, 3)
+        expectEqual(ports[0], served.ports[1])
+        expect(isRefused(ports[1]))
+        try expect(TestClient.exchange("GET /v1/agent/self", at: ports[2]), contains: #""NodeName": "c60""#)
         expectEqual(ready(), 53)
         served.stop()
     }

@@ -17,9 +17,10 @@ import Testing
     @Test func page_isServed_andMayOnlyLoadItsOwnFiles() async throws {
         try await withSimulation { consul, port in
             let page = try TestClient.exchange("GET /", at: port)
-            expect(page.hasPrefix("HTTP/1.1 200") && page.contains("Content-Security-Policy: default-src 'none'"))
-            try expect(TestClient.exchange("GET /page.js", at: port).contains("text/javascript"))
-            try expect(TestClient.exchange("GET /report.html", at: port).hasPrefix("HTTP/1.1 404"))
+            expect(page, hasPrefix: "HTTP/1.1 200")
+            expect(page, contains: "Content-Security-Policy: default-src 'none'")
+            try expect(TestClient.exchange("GET /page.js", at: port), contains: "text/javascript")
+            try expect(TestClient.exchange("GET /report.html", at: port), hasPrefix: "HTTP/1.1 404")
         }
     }
 
@@ -27,7 +28,7 @@ import Testing
         try await withSimulation { consul, port in
             let client = try TestClient(port: port)
             try client.send("GET /sim/v1/live HTTP/1.1\r\nHost: localhost\r\n\r\n")
-            expect(client.read(until: "\n\n\r\n").contains(#""start":"#))
+            expect(client.read(until: "\n\n\r\n"), contains: #""start":"#)
             _ = try TestClient.exchange("POST /sim/v1/faults", #"{"kind":"crash","selector":"leader"}"#, at: port)
             var news = ""
             while !news.contains(#""what":"crash""#) { news = client.read(until: "\n\n\r\n") }
@@ -40,15 +41,15 @@ import Testing
 
     @Test func requestsToAgents_areForwarded_andBreakWithTheAgent() async throws {
         try await withSimulation { consul, port in
-            try expect(TestClient.exchange("PUT /sim/v1/agents/s1/v1/kv/a%2Fb", "1", at: port).hasSuffix("true"))
+            try expect(TestClient.exchange("PUT /sim/v1/agents/s1/v1/kv/a%2Fb", "1", at: port), hasSuffix: "true")
             try expect(
-                TestClient.exchange("GET /sim/v1/agents/s2/v1/kv/a%2Fb?raw", at: port).contains("X-Consul-Index"))
-            try expect(TestClient.exchange("GET /sim/v1/agents/s9/v1/kv/a", at: port).hasPrefix("HTTP/1.1 404"))
+                TestClient.exchange("GET /sim/v1/agents/s2/v1/kv/a%2Fb?raw", at: port), contains: "X-Consul-Index")
+            try expect(TestClient.exchange("GET /sim/v1/agents/s9/v1/kv/a", at: port), hasPrefix: "HTTP/1.1 404")
             let waiting = try TestClient(port: port)
             try waiting.send("GET /sim/v1/agents/s1/v1/kv/none?index=999&wait=5m HTTP/1.1\r\nHost: localhost\r\n\r\n")
             _ = try TestClient.exchange("POST /sim/v1/faults", #"{"kind":"crash","selector":"s1"}"#, at: port)
-            expect(waiting.read(until: "does not answer").hasPrefix("HTTP/1.1 502"))
-            try expect(TestClient.exchange("GET /sim/v1/agents/s1/v1/kv/a", at: port).hasPrefix("HTTP/1.1 502"))
+            expect(waiting.read(until: "does not answer"), hasPrefix: "HTTP/1.1 502")
+            try expect(TestClient.exchange("GET /sim/v1/agents/s1/v1/kv/a", at: port), hasPrefix: "HTTP/1.1 502")
         }
     }
 }

@@ -17,7 +17,7 @@ struct HostTimeTests {
             testbed.send("PUT", "/v1/kv/key", to: 3, within: .seconds(600)) { statuses.append($0.status) }
             _ = host.run(upTo: start)
         }
-        expect(host.world.cluster.now <= max(begin, host.now) + .milliseconds(1))
+        expectAtMost(host.world.cluster.now, max(begin, host.now) + .milliseconds(1))
         _ = host.run(upTo: host.loop.clock.now + .milliseconds(10))
         expectEqual(statuses, Array(repeating: 200, count: 50))
     }

@@ -33,7 +33,8 @@ import Testing
             expectEqual(programs.last?.read(until: "question"), "question")
         }
         try await consul.inject(.crash("web-1"))
-        expect(clients[0].isReset() && programs[0].isReset())
+        expect(clients[0].isReset())
+        expect(programs[0].isReset())
         try programs[1].send("answer")
         expectEqual(clients[1].read(until: "answer"), "answer")
         programs = []

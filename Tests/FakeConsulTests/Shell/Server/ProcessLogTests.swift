@@ -24,6 +24,6 @@ struct ProcessLogTests {
         // After the agent's name: `[s1] 2026-12-17T09:05:09.348Z`.
         let times = lines.map { $0.dropFirst(5).prefix(19) }
         expectEqual(times, times.sorted())
-        expect(try require(times.first) >= Timestamp.rfc3339(nanoseconds: start.nanoseconds).prefix(19))
+        try expectAtLeast(require(times.first), Timestamp.rfc3339(nanoseconds: start.nanoseconds).prefix(19))
     }
 }

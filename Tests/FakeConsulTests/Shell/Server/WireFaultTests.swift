@@ -42,7 +42,8 @@ import Testing
 
     @Test func resetWithin_comesAfterItsBytes() async throws {
         let text = try await answer(.reset(afterBytes: 3))
-        expect(text.hasPrefix("HTTP/1.1 200 OK\r\n") && text.hasSuffix("Content-Length: 7\r\n\r\na v"))
+        expect(text, hasPrefix: "HTTP/1.1 200 OK\r\n")
+        expect(text, hasSuffix: "Content-Length: 7\r\n\r\na v")
     }
 
     @Test func garbage_isNoHTTP() async throws {
@@ -51,14 +52,16 @@ import Testing
         let client = try client(of: consul)
         try client.send(get("/v1/kv/a"))
         let text = client.readToEnd()
-        expect(!text.isEmpty && !text.hasPrefix("HTTP"))
+        expect(!text.isEmpty)
+        expect(!text.hasPrefix("HTTP"))
         await consul.stop()
     }
 
     @Test func wrongLength_isPromised_andTheConnectionEnds() async throws {
-        try await expect(answer(.wrongLength(by: 5)).contains("Content-Length: 12\r\n"))
+        try await expect(answer(.wrongLength(by: 5)), contains: "Content-Length: 12\r\n")
         let short = try await answer(.wrongLength(by: -5))
-        expect(short.contains("Content-Length: 2\r\n") && short.hasSuffix("\r\n\r\na value"))
+        expect(short, contains: "Content-Length: 2\r\n")
+        expect(short, hasSuffix: "\r\n\r\na value")
     }
 
     @Test func hang_isSilent_untilTheRuleGoes() async throws {
@@ -80,7 +83,7 @@ import Testing
         await consul.wire.removeAll()
         let again = try self.client(of: consul)
         try again.send(get("/v1/kv/a?raw"))
-        expect(again.read(until: "a value").hasSuffix("a value"))
+        expect(again.read(until: "a value"), hasSuffix: "a value")
         await consul.wire.removeAll()
         await consul.stop()
     }
@@ -90,7 +93,7 @@ import Testing
         await consul.reset()
         let again = try client(of: consul)
         try again.send(get("/v1/status/leader"))
-        expect(again.read(until: "8300\"").contains("200 OK"))
+        expect(again.read(until: "8300\""), contains: "200 OK")
         await consul.stop()
     }
 
@@ -99,14 +102,15 @@ import Testing
         await consul.pause()
         try client.send(get("/v1/kv/a?raw"))
         let head = client.read(until: "\r\na ")
-        expect(head.contains("Content-Length: 7\r\n") && head.hasSuffix("\r\n\r\na "))
+        expect(head, contains: "Content-Length: 7\r\n")
+        expect(head, hasSuffix: "\r\n\r\na ")
         await consul.advance(by: .seconds(1))
         expectEqual(client.read(until: "va"), "va")
         await consul.advance(by: .seconds(2))
         expectEqual(client.read(until: "lue"), "lue")
         await consul.wire.removeAll()
         try client.send(get("/v1/kv/a?raw"))
-        expect(client.read(until: "a value").hasSuffix("a value"))
+        expect(client.read(until: "a value"), hasSuffix: "a value")
         await consul.stop()
     }
 
@@ -116,7 +120,7 @@ import Testing
         try await consul.wire.during(WireRule("", RequestMatch(path: "/v1/status/leader"), .reset(afterBytes: 4))) {
             await expectEqual(consul.send("GET", "/v1/status/leader").text, "\"127")
         }
-        await expect(consul.send("GET", "/v1/status/leader").text.contains("8300\""))
+        await expect(consul.send("GET", "/v1/status/leader").text, contains: "8300\"")
         await expectEqual(consul.wire.rules.map(\.acted), [1])
         await consul.stop()
     }

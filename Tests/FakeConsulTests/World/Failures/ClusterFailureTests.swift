@@ -12,7 +12,8 @@ struct ClusterFailureTests {
         let setup = try world.world.produce(.noLeader)
         world.advance(by: .seconds(15))
         let answer = try require(world.send("GET", "/v1/kv/a", at: world.follower.name))
-        expect(answer.status == 500 && answer.text == "No cluster leader")
+        expectEqual(answer.status, 500)
+        expectEqual(answer.text, "No cluster leader")
         world.world.end(setup)
         expect(world.wait { world.leader != nil })
         // Gossip may take half a minute to tell everybody who is there again.
@@ -25,7 +26,8 @@ struct ClusterFailureTests {
         let world = try TestWorld(servers: 3, clients: 1)
         let setup = try world.world.produce(.wrappedError)
         let answer = try require(world.send("PUT", "/v1/kv/a", at: world.follower.name))
-        expect(answer.status == 500 && answer.text == "rpc error making call: EOF")
+        expectEqual(answer.status, 500)
+        expectEqual(answer.text, "rpc error making call: EOF")
         world.world.end(setup)
         expect(world.put("a", "one", at: world.follower.name))
     }
@@ -35,7 +37,8 @@ struct ClusterFailureTests {
         let leader = try require(world.leader?.name)
         let setup = try world.world.produce(.leadershipLost)
         let answer = try require(world.send("PUT", "/v1/kv/a", at: leader))
-        expect(answer.status == 500 && answer.text == "raft apply failed: leadership lost while committing log")
+        expectEqual(answer.status, 500)
+        expectEqual(answer.text, "raft apply failed: leadership lost while committing log")
         world.world.end(setup)
         expect(world.wait { world.leader != nil })
     }
@@ -45,7 +48,8 @@ struct ClusterFailureTests {
         _ = try world.world.produce(.noLeaderInStatus)
         world.advance(by: .seconds(15))
         let answer = try require(world.send("GET", "/v1/status/leader", at: world.follower.name))
-        expect(answer.status == 200 && answer.text.hasPrefix("\"\""))
+        expectEqual(answer.status, 200)
+        expect(answer.text, hasPrefix: "\"\"")
     }
 
     @Test func noServers_isAClientAgentAlone() throws {
@@ -53,7 +57,8 @@ struct ClusterFailureTests {
         let setup = try world.world.produce(.noServers)
         world.advance(by: .seconds(60))
         let answer = try require(world.send("GET", "/v1/kv/a", at: "c1"))
-        expect(answer.status == 500 && answer.text == "No known Consul servers")
+        expectEqual(answer.status, 500)
+        expectEqual(answer.text, "No known Consul servers")
         world.world.end(setup)
         expect(world.cluster.faults.active.isEmpty)
     }
@@ -84,7 +89,8 @@ struct ClusterFailureTests {
         let world = try TestWorld(servers: 3)
         _ = try world.world.produce(.grayServer)
         let statuses = ["s1", "s2", "s3"].compactMap { world.send("GET", "/v1/catalog/nodes", at: $0)?.status }
-        expect(statuses.count { $0 == 500 } == 1 && statuses.count == 3)
+        expectEqual(statuses.count { $0 == 500 }, 1)
+        expectEqual(statuses.count, 3)
     }
 
     @Test(arguments: [0, 1]) func gossipFlap_makesSerfHealthFlap_untilItEnds(_ clients: Int) throws {
@@ -122,7 +128,7 @@ struct ClusterFailureTests {
         }
         _ = ask("PUT", "/v1/agent/service/register", #"{"Name":"web","Check":{"TTL":"1h","Status":"passing"}}"#)
         let session = ask("PUT", "/v1/session/create")
-        expect(session.contains("ID"), "\(session)")
+        expect(session, contains: "ID", "\(session)")
         for (failure, target, text) in [
             (Failure.checksCritical, "/v1/agent/checks", "TTL expired"),
             (.maintenance, "/v1/agent/checks", "_node_maintenance"), (.sessionGone, "/v1/session/list", "[]"),

@@ -132,7 +132,7 @@ struct FailureTests {
         try world.produce(.noLeader)
         let start = world.now
         let (_, at) = try require(world.answer(to: world.submit("PUT", "/v1/kv/b"), within: .seconds(30)))
-        expect((Duration.milliseconds(7050)..<(.milliseconds(18_140))).contains(at - start))
+        expect(at - start, isIn: Duration.milliseconds(7050)..<(.milliseconds(18_140)))
         expectEqual(world.send("GET", "/v1/kv/a?stale").status, .ok)
     }
 
@@ -142,7 +142,7 @@ struct FailureTests {
         for number in 0..<20 { _ = world.send("PUT", "/v1/kv/lost/\(number)", body: [0x78]) }
         world.end(setup)
         let written = (0..<20).count { world.send("GET", "/v1/kv/lost/\($0)").status == .ok }
-        expect((3...17).contains(written))
+        expect(written, isIn: 3...17)
     }
 
     /// Everything is as after a real restore: only one query waits in vain, and then all is normal.
@@ -161,7 +161,8 @@ struct FailureTests {
         let next = world.submit("GET", "\(target)index=\(index)&wait=16s")
         let (answer, at) = try require(world.answer(to: next, within: .seconds(20)))
         let lower = try require(answer.headers[.consulIndex].flatMap { UInt64($0) })
-        expect(lower < index && at - start >= .seconds(16))
+        expectLessThan(lower, index)
+        expectAtLeast(at - start, .seconds(16))
         expectEqual(world.index(path), lower)
         let last = world.submit("GET", "\(target)index=\(lower)&wait=60s")
         world.advance(by: .seconds(5))
@@ -169,8 +170,9 @@ struct FailureTests {
         _ = world.text("PUT", "/v1/kv/a", "two")
         _ = world.text("PUT", "/v1/agent/service/register", #"{"Name":"web","Port":81}"#)
         let news = try require(world.answer(to: last, within: .seconds(1))?.0)
-        try expect(require(news.headers[.consulIndex].flatMap { UInt64($0) }) > index)
-        expect(!before.isEmpty && before != body(news))
+        try expectGreaterThan(require(news.headers[.consulIndex].flatMap { UInt64($0) }), index)
+        expect(!before.isEmpty)
+        expectNotEqual(before, body(news))
     }
 
     @Test func earlyAnswer_hasTheSameIndexAndValue() throws {
@@ -179,7 +181,8 @@ struct FailureTests {
         try world.produce(.earlyAnswer)
         let id = world.submit("GET", "/v1/kv/a?index=\(index)&raw")
         let (early, _) = try require(world.answer(to: id, within: .milliseconds(1)))
-        expect(early.headers[.consulIndex] == String(index) && body(early) == "one")
+        expectEqual(early.headers[.consulIndex], String(index))
+        expectEqual(body(early), "one")
     }
 
     @Test(arguments: [Failure.watchesAbandoned, .thunderingHerd]) func allWatches_wakeAtOnce(_ failure: Failure) throws
@@ -202,7 +205,9 @@ struct FailureTests {
         try world.produce(.tokenDies)
         for id in [waiting, world.submit("GET", path + "?index=\(index)")] {
             let (answer, at) = try require(world.answer(to: id, within: .seconds(5)))
-            expect(answer.status.code == status && body(answer) == text && at == start + .seconds(1))
+            expectEqual(answer.status.code, status)
+            expectEqual(body(answer), text)
+            expectEqual(at, start + .seconds(1))
         }
     }
 
@@ -221,7 +226,7 @@ struct FailureTests {
         let start = world.now
         let id = world.submit("GET", "/v1/kv/a?index=\(index)&wait=16s")
         let (_, at) = try require(world.answer(to: id, within: .seconds(20)))
-        expect((Duration.seconds(16)...(.seconds(17))).contains(at - start))
+        expect(at - start, isIn: Duration.seconds(16)...(.seconds(17)))
         let hash = try require(world.send("GET", "/v1/agent/service/web").headers[.consulContentHash])
         expect(world.isWaiting(world.submit("GET", "/v1/agent/service/web?hash=\(hash)")))
     }
@@ -230,9 +235,10 @@ struct FailureTests {
         let world = try world()
         try world.produce(failure)
         let checks = world.text("GET", "/v1/agent/checks").text
-        expect(checks.contains(#""Status": "critical""#) && checks.contains("TTL expired"))
+        expect(checks, contains: #""Status": "critical""#)
+        expect(checks, contains: "TTL expired")
         _ = world.text("PUT", "/v1/agent/check/pass/service:web")
-        expect(world.text("GET", "/v1/agent/checks").text.contains(#""Status": "passing""#))
+        expect(world.text("GET", "/v1/agent/checks").text, contains: #""Status": "passing""#)
     }
 
     @Test func criticalService_goes_afterItsTime() throws {
@@ -247,7 +253,7 @@ struct FailureTests {
     @Test func ghostService_isListed_andDisappears() throws {
         let world = try world()
         try world.produce(.catalogGhost)
-        expect(world.text("GET", "/v1/catalog/service/ghost").text.contains("ghost"))
+        expect(world.text("GET", "/v1/catalog/service/ghost").text, contains: "ghost")
         world.advance(by: .seconds(180))
         expect(!world.text("GET", "/v1/catalog/service/ghost").text.contains("ghost"))
     }
@@ -256,7 +262,8 @@ struct FailureTests {
         let world = try world()
         let setup = try world.produce(.duplicates)
         let text = world.text("GET", "/v1/catalog/service/duplicate").text
-        expect(text.contains("duplicate-a") && text.contains("duplicate-b"))
+        expect(text, contains: "duplicate-a")
+        expect(text, contains: "duplicate-b")
         world.end(setup)
         expect(!world.text("GET", "/v1/catalog/service/duplicate").text.contains("duplicate-a"))
     }
@@ -264,26 +271,29 @@ struct FailureTests {
     @Test func sessions_areGone_withTheirLocks() throws {
         let world = try world()
         let session = world.session()
-        expect(world.text("PUT", "/v1/kv/lock?acquire=\(session)").text.hasPrefix("true"))
+        expect(world.text("PUT", "/v1/kv/lock?acquire=\(session)").text, hasPrefix: "true")
         let index = try require(world.index("/v1/kv/lock"))
         for failure in [Failure.sessionGone, .deadSession, .lockDelay, .lockLost] { try world.produce(failure) }
         let renewed = world.text("PUT", "/v1/session/renew/\(session)")
-        expect(renewed.status == 404 && renewed.text == "Session id '\(session)' not found")
+        expectEqual(renewed.status, 404)
+        expectEqual(renewed.text, "Session id '\(session)' not found")
         let acquired = world.text("PUT", "/v1/kv/free?acquire=\(session)")
-        expect(acquired.status == 500 && acquired.text.contains("invalid session"))
+        expectEqual(acquired.status, 500)
+        expect(acquired.text, contains: "invalid session")
         let next = world.session()
-        expect(world.text("PUT", "/v1/kv/lock?acquire=\(next)").text.hasPrefix("false"))
+        expect(world.text("PUT", "/v1/kv/lock?acquire=\(next)").text, hasPrefix: "false")
         let lost = world.text("GET", "/v1/kv/lock").text
-        expect(!lost.contains("Session") && lost.contains(#""LockIndex": 1"#))
-        try expect(require(world.index("/v1/kv/lock")) > index)
+        expect(!lost.contains("Session"))
+        expect(lost, contains: #""LockIndex": 1"#)
+        try expectGreaterThan(require(world.index("/v1/kv/lock")), index)
         world.advance(by: .seconds(16))
-        expect(world.text("PUT", "/v1/kv/lock?acquire=\(next)").text.hasPrefix("true"))
+        expect(world.text("PUT", "/v1/kv/lock?acquire=\(next)").text, hasPrefix: "true")
     }
 
     @Test func maintenance_isACheck_untilItEnds() throws {
         let world = try world()
         let setup = try world.produce(.maintenance)
-        expect(world.text("GET", "/v1/agent/checks").text.contains("_node_maintenance"))
+        expect(world.text("GET", "/v1/agent/checks").text, contains: "_node_maintenance")
         world.end(setup)
         expect(!world.text("GET", "/v1/agent/checks").text.contains("_node_maintenance"))
     }
@@ -293,7 +303,7 @@ struct FailureTests {
         let setup = try world.produce(.clockSkew)
         let session = world.session(#"{"TTL":"10s"}"#)
         world.advance(by: .seconds(11))
-        expect(world.text("GET", "/v1/session/info/\(session)").text.hasPrefix("[]"))
+        expect(world.text("GET", "/v1/session/info/\(session)").text, hasPrefix: "[]")
         world.end(setup)
         expect(world.world.cluster.faults.active.isEmpty)
     }
@@ -303,7 +313,7 @@ struct FailureTests {
         try world.produce(failure)
         let start = world.now
         let (_, at) = try require(world.answer(to: world.submit("GET", "/v1/kv/a"), within: .seconds(60)))
-        expect(at > start)
+        expectGreaterThan(at, start)
     }
 
     @Test func silenceGarbageAndPartialFailures_breakRequests() throws {
@@ -323,17 +333,18 @@ struct FailureTests {
         world.end(garbage)
         try world.produce(.grayServer)
         let statuses = (0..<60).map { _ in world.send("GET", "/v1/kv/a").status.code }
-        expect((8...32).contains(statuses.count { $0 == 500 }))
+        expect(statuses.count { $0 == 500 }, isIn: 8...32)
     }
 
     // MARK: The catalogue
 
     @Test func everyFailureOfTheCatalogue_hasAName() {
         let rows = Set(Failure.all.map(\.row))
-        for number in 1...48 { expect(rows.contains("C\(number)"), "C\(number) has no name") }
+        for number in 1...48 { expect(rows, contains: "C\(number)", "C\(number) has no name") }
         expectEqual(Set(Failure.all.map(\.name)).count, Failure.all.count)
-        expect(Failure.named("index-goes-back")?.row == "C8" && Failure.named("C38")?.name == "html-page")
-        expect(Failure.named("nonsense") == nil)
+        expectEqual(Failure.named("index-goes-back")?.row, "C8")
+        expectEqual(Failure.named("C38")?.name, "html-page")
+        expectNil(Failure.named("nonsense"))
     }
 
     @Test(arguments: Failure.all.filter { $0.alone != nil }.map(\.name))
@@ -344,7 +355,8 @@ struct FailureTests {
             let setups = [try world.produce(failure), try world.produce(failure)]
             for setup in setups { world.end(setup) }
         }
-        expect(world.world.wire.isIdle && world.world.cluster.faults.active.isEmpty)
+        expect(world.world.wire.isIdle)
+        expect(world.world.cluster.faults.active.isEmpty)
         let response = world.answer(to: world.submit("GET", "/v1/kv/a"), within: .seconds(20))?.response
         expectEqual(response?.status, name == "starts-empty" ? .notFound : .ok)
     }

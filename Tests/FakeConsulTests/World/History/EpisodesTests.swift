@@ -16,7 +16,8 @@ struct EpisodesTests {
         episodes.began("b", "crash", [], at: start)
         episodes.ended("a", at: start + .seconds(1))
         episodes.ended("unknown", at: start)
-        expect(episodes.after(seen).map(\.id) == ["a", "b"] && episodes.after(0).count == 2)
+        expectEqual(episodes.after(seen).map(\.id), ["a", "b"])
+        expectEqual(episodes.after(0).count, 2)
     }
 
     @Test func repeatedName_startsANewEpisode() {
@@ -31,6 +32,7 @@ struct EpisodesTests {
     @Test func oldestEpisodes_areRemoved() {
         var episodes = Episodes()
         for number in 0..<2_000 { episodes.began("\(number)", "lock", [], at: start) }
-        expect((750...1_000).contains(episodes.all.count) && episodes.all.last?.id == "1999")
+        expect(episodes.all.count, isIn: 750...1_000)
+        expectEqual(episodes.all.last?.id, "1999")
     }
 }

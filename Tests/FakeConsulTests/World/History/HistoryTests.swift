@@ -27,7 +27,8 @@ struct HistoryTests {
         let leader = try require(world.leader)
         try expectEqual(states(of: leader.name).last, "leader")
         // A client agent gets another state when it learns of its servers.
-        try expect(states(of: world.follower.name).last == "follower" && Set(states(of: "c1")) == ["running"])
+        try expectEqual(states(of: world.follower.name).last, "follower")
+        try expectEqual(Set(states(of: "c1")), ["running"])
         try expectEqual(history()["faults"]?.elements.isEmpty, true)
     }
 
@@ -36,12 +37,15 @@ struct HistoryTests {
         try world.inject(.crash(Selector(old.name)), for: .seconds(30))
         world.embedded.advance(by: .seconds(20))
         let fault = try require(history()["faults"]?.elements.first)
-        expect(fault.text("what") == "crash" && fault["names"]?.elements.map(\.text) == [old.name])
-        expect(fault["to"] == .null && fault.text("until") != "")
+        expectEqual(fault.text("what"), "crash")
+        expectEqual(fault["names"]?.elements.map(\.text), [old.name])
+        expectEqual(fault["to"], .null)
+        expectNotEqual(fault.text("until"), "")
         try expectEqual(states(of: old.name).last, "down")
         try expectEqual(states(of: require(world.leader).name).last, "leader")
         world.embedded.advance(by: .seconds(20))
-        try expect(history()["faults"]?.elements.first?["to"] != .null && states(of: old.name).last == "follower")
+        try expectNotEqual(history()["faults"]?.elements.first?["to"], .null)
+        try expectEqual(states(of: old.name).last, "follower")
     }
 
     @Test func clientAgent_asksAnotherServer_whenItsOwnFails() throws {
@@ -55,7 +59,8 @@ struct HistoryTests {
         let first = try askedServer()
         try world.inject(.crash(Selector(first)))
         _ = world.send("PUT", "/v1/kv/a", "2", at: "c1")
-        try expect(askedServer() != first && states(of: first).last == "down")
+        try expectNotEqual(askedServer(), first)
+        try expectEqual(states(of: first).last, "down")
     }
 
     @Test func links_areKnownFromEveryFaultOn() throws {
@@ -66,14 +71,17 @@ struct HistoryTests {
         try world.inject(.slow("s1", to: "s2", latency: .milliseconds(200)))
         let links = try require(history()["links"]?.elements.map { $0.elements[1].elements })
         let texts = links.map { $0.map { $0.elements.map(\.text) } }
-        expect(texts.count == 3 && texts[0].contains(["s1", "s2", "cut"]) && texts[1].isEmpty)
+        expectEqual(texts.count, 3)
+        expect(texts[0].contains(["s1", "s2", "cut"]))
+        expect(texts[1].isEmpty)
         expectEqual(texts[2], [["s1", "s2", "+200ms"], ["s2", "s1", "+200ms"]])
     }
 
     @Test func faultsOfAKnownFailure_haveItsName() throws {
         _ = world.submit("POST", "/sim/v1/failures", #"{"name":"slow-answers"}"#, at: "s1")
         let rule = try require(history()["faults"]?.elements.first)
-        expect(rule.text("failure") == "slow-answers" && rule.text("id") == "wire/slow-answers")
+        expectEqual(rule.text("failure"), "slow-answers")
+        expectEqual(rule.text("id"), "wire/slow-answers")
     }
 
     @Test func locks_haveTheNamesOfTheirHolders() throws {
@@ -81,10 +89,13 @@ struct HistoryTests {
         let session = try require(JSONValue.reading(Array(answer.text.utf8))).text("ID")
         expectEqual(world.send("PUT", "/v1/kv/jobs?acquire=\(session)", "", at: "s1")?.text, "true")
         let held = try require(history()["locks"]?.elements.first)
-        expect(held.text("what") == "jobs" && held["names"]?.elements.map(\.text) == ["worker"] && held["to"] == .null)
+        expectEqual(held.text("what"), "jobs")
+        expectEqual(held["names"]?.elements.map(\.text), ["worker"])
+        expectEqual(held["to"], .null)
         _ = world.send("PUT", "/v1/kv/jobs?release=\(session)", "", at: "s1")
         let released = try require(history()["locks"]?.elements)
-        expect(released.count == 1 && released[0]["to"] != .null)
+        expectEqual(released.count, 1)
+        expectNotEqual(released[0]["to"], .null)
     }
 
     @Test func reader_sendsEachRequestOnce_andItsErrorLater() throws {
@@ -117,7 +128,8 @@ struct HistoryTests {
         let answer = try require(world.send("GET", "/v1/kv/a?stale&raw", at: follower))
         expectEqual(answer.text, "old")
         let entry = try require(world.world.journalReader.entries(.all).last)
-        expect((Duration.seconds(5)...(.seconds(6))).contains(entry.outdatedFor) && entry.why.contains("old"))
+        expect(entry.outdatedFor, isIn: Duration.seconds(5)...(.seconds(6)))
+        expect(entry.why, contains: "old")
         _ = world.send("GET", "/v1/kv/a", at: follower)
         expectEqual(world.world.journalReader.entries(.all).last?.outdatedFor, .zero)
     }

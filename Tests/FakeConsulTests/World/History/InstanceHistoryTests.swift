@@ -59,6 +59,6 @@ struct InstanceHistoryTests {
         expectEqual(counts.reduce(0) { $0 + $1[0] }, 2)
         expectEqual(counts.reduce(0) { $0 + $1[1] }, 1)
         expectEqual(load["failures"]?.elements.first?.elements[3].text, "nobody answers at \(place)")
-        try expect(news(for: &reader)["loads"]?.elements.contains { $0["instance"] != nil } == false)
+        try expectEqual(news(for: &reader)["loads"]?.elements.contains { $0["instance"] != nil }, false)
     }
 }

@@ -14,10 +14,10 @@ struct DeploymentTests {
         try world.inject(.scale("web", to: 2))
         world.advance(by: .seconds(1))
         expectEqual(world.healthy("web"), ["web-1", "web-2"])
-        expect(world.call("web-4") == nil)
+        expectNil(world.call("web-4"))
         try world.inject(.scale("web", to: 3))
         expect(world.wait { world.healthy("web").count == 3 })
-        expect(world.place("web-3") != "127.64.0.3:8080")
+        expectNotEqual(world.place("web-3"), "127.64.0.3:8080")
     }
 
     @Test func scale_makesNewServices_butNoMisspeltOnes() throws {

@@ -46,11 +46,11 @@ struct InstanceTests {
         let world = try Self.world(
             #""instances":{"web":{"port":90,"status":503,"body":"busy","delay":"2s","tags":["v1"]}}"#)
         let before = world.now
-        expect(world.call("web-1", within: .seconds(1)) == nil)
+        expectNil(world.call("web-1", within: .seconds(1)))
         let answer = try require(world.call("web-1"))
         expectEqual(answer.status, .serviceUnavailable)
         expectEqual(answer.text, "busy")
-        expect(world.now - before >= .seconds(2))
+        expectAtLeast(world.now - before, .seconds(2))
         expectEqual(world.place("web-1"), "127.64.0.1:90")
         expect(world.wait { world.healthy("web").isEmpty })
     }
@@ -58,12 +58,12 @@ struct InstanceTests {
     @Test func deadInstance_refusesCalls_andLeavesTheListAfterItsNextCheck() throws {
         let world = try Self.world()
         try world.inject(.crash("web-2"), for: .seconds(60))
-        expect(world.call("web-2") == nil)
+        expectNil(world.call("web-2"))
         expectEqual(world.healthy("web").count, 3)
         let noticed = try require(world.advance(upTo: .seconds(11)) { world.healthy("web").count == 2 })
-        expect(noticed > .zero)
+        expectGreaterThan(noticed, .zero)
         let back = try require(world.advance(upTo: .seconds(80)) { world.healthy("web").count == 3 })
-        expect(back > .seconds(50))
+        expectGreaterThan(back, .seconds(50))
         expectEqual(world.call("web-2")?.status, .ok)
     }
 
@@ -73,7 +73,7 @@ struct InstanceTests {
         expectEqual(world.healthy("web"), ["web-1", "web-2"])
         try world.inject(.pause("web-1"), for: .seconds(10))
         let noticed = try require(world.advance(upTo: .seconds(10)) { world.healthy("web") == ["web-2"] })
-        expect(noticed > .seconds(1))
+        expectGreaterThan(noticed, .seconds(1))
         expect(world.wait(.seconds(20)) { world.healthy("web").count == 2 })
         try world.inject(.crash("web-2"))
         expect(world.wait(.seconds(5)) { world.healthy("web") == ["web-1"] })
@@ -89,10 +89,10 @@ struct InstanceTests {
     @Test func frozenInstance_answersLater_andFailsItsCheckByTimeout() throws {
         let world = try Self.world()
         let pause = try world.inject(.pause("web-1"))
-        expect(world.call("web-1", within: .seconds(5)) == nil)
+        expectNil(world.call("web-1", within: .seconds(5)))
         let noticed = try require(world.advance(upTo: .seconds(20)) { world.healthy("web").count == 2 })
         // Consul's checks wait for ten seconds.
-        expect(noticed >= .seconds(5))
+        expectAtLeast(noticed, .seconds(5))
         let check = try world.json("GET", "/v1/agent/checks", at: "c1")["service:web-1"]
         expect(check?.text("Output").hasSuffix("(Client.Timeout exceeded while awaiting headers)") ?? false)
         world.undo(pause)
@@ -102,7 +102,7 @@ struct InstanceTests {
     @Test func cutOffInstance_doesNotAnswer_untilTheNetworkIsWhole() throws {
         let world = try Self.world()
         let cut = try world.inject(.partition([["web-1"]]))
-        expect(world.call("web-1", within: .seconds(3)) == nil)
+        expectNil(world.call("web-1", within: .seconds(3)))
         expectEqual(world.call("web-2")?.status, .ok)
         world.undo(cut)
         expectEqual(world.call("web-1")?.status, .ok)
@@ -113,7 +113,7 @@ struct InstanceTests {
         try world.inject(.slow("web-1", latency: .milliseconds(300)))
         let start = world.now
         expectEqual(world.call("web-1")?.status, .ok)
-        expect(world.now - start >= .milliseconds(600))
+        expectAtLeast(world.now - start, .milliseconds(600))
     }
 
     @Test func slowLink_betweenInstances_isRefused() throws {
@@ -178,7 +178,7 @@ struct InstanceTests {
         _ = world.call("web-1")
         try world.inject(.restart("web-2"))
         world.advance(by: .seconds(60))
-        expect(notes()[2].hasPrefix("no calls, although others were called until 1"), notes()[2])
+        expect(notes()[2], hasPrefix: "no calls, although others were called until 1", notes()[2])
         expectEqual(notes()[..<2], ["", ""])
     }
 

@@ -17,20 +17,20 @@ struct SimAccessTests {
 
     @Test(arguments: ["127.0.0.1:8400", "localhost:8400", "LocalHost", "[::1]:8400", "::1", "127.0.0.2", ""])
     func loopback_takesProgramsOfThisMachine(_ host: String) throws {
-        try expect(refusal(Self.loopback, [("Host", host)]) == nil)
-        try expect(refusal(SimAccess(token: "secret"), [("Host", host)]) == nil)
+        try expectNil(refusal(Self.loopback, [("Host", host)]))
+        try expectNil(refusal(SimAccess(token: "secret"), [("Host", host)]))
     }
 
     @Test(arguments: ["evil.example:8400", "localhost.evil.example", "10.0.0.1:8400", "0.0.0.0:8400", "[::]:8400"])
     func loopback_refusesOtherNames_againstDNSRebinding(_ host: String) throws {
         try expectEqual(refusal(Self.loopback, [("Host", host)])?.contains("-sim-token"), true)
         let token = (name: "X-Sim-Token", value: "secret")
-        try expect(refusal(SimAccess(token: "secret"), [("Host", host), token]) == nil)
+        try expectNil(refusal(SimAccess(token: "secret"), [("Host", host), token]))
     }
 
     @Test func webPages_areRefused_unlessTheyAreOurs() throws {
         let host = (name: "Host", value: "localhost:8400")
-        try expect(refusal(Self.loopback, [host, ("Origin", "http://localhost:8400")]) == nil)
+        try expectNil(refusal(Self.loopback, [host, ("Origin", "http://localhost:8400")]))
         for origin in ["http://evil.example", "null", "http://localhost:8401", "https://localhost:8400"] {
             try expectEqual(refusal(Self.loopback, [host, ("Origin", origin)])?.contains(origin), true)
         }
@@ -42,15 +42,16 @@ struct SimAccessTests {
             try expectEqual(refusal(Self.open, [host, ("X-Sim-Token", wrong)])?.contains("CONSUL_SIM_TOKEN"), true)
         }
         try expect(refusal(Self.open, [host, ("Authorization", "Bearer")]) != nil)
-        try expect(refusal(Self.open, [host, ("Authorization", "Bearer secret")]) == nil)
-        try expect(refusal(Self.open, [("Host", "consul:8400"), ("X-Sim-Token", "secret")]) == nil)
+        try expectNil(refusal(Self.open, [host, ("Authorization", "Bearer secret")]))
+        try expectNil(refusal(Self.open, [("Host", "consul:8400"), ("X-Sim-Token", "secret")]))
     }
 
     @Test func beyondLoopback_isClosed_ifThereIsNoToken() throws {
         let access = SimAccess(isBeyondLoopback: true)
         for given in ["", "secret"] {
             let words = try refusal(access, [("Host", "127.0.0.1:8400"), ("X-Sim-Token", given)])
-            expect(words?.contains("-sim-token") == true && words?.contains("CONSUL_SIM_TOKEN") == true)
+            expectEqual(words?.contains("-sim-token"), true)
+            expectEqual(words?.contains("CONSUL_SIM_TOKEN"), true)
         }
     }
 }

@@ -19,9 +19,11 @@ struct SimClockEndpointTests {
     @Test func clock_isPausedAndRunsAgain() {
         expectEqual(clock("GET", "/sim/v1/clock")?["mode"], .string("running"))
         let paused = clock("PUT", "/sim/v1/clock", #"{"mode":"paused"}"#)
-        expect(paused?["mode"] == .string("paused") && paused?["rate"] == .number("0"))
+        expectEqual(paused?["mode"], .string("paused"))
+        expectEqual(paused?["rate"], .number("0"))
         let fast = clock("PUT", "/sim/v1/clock", #"{"rate":2.5}"#)
-        expect(fast?["mode"] == .string("running") && fast?["rate"] == .number("2.5"))
+        expectEqual(fast?["mode"], .string("running"))
+        expectEqual(fast?["rate"], .number("2.5"))
         expectEqual(clock("PUT", "/sim/v1/clock", #"{"mode":"running"}"#)?["rate"], .number("1"))
     }
 
@@ -47,8 +49,11 @@ struct SimClockEndpointTests {
         world.embedded.maxEventsPerMove = 3
         let before = world.now
         let (status, text) = world.text("POST", "/sim/v1/clock/advance", #"{"by":"87600h"}"#)
-        expect(status == 400 && text.hasPrefix("stopped at ") && text.contains("after 3 events"))
-        expect(world.now > before && world.now - before < .seconds(3600))
+        expectEqual(status, 400)
+        expect(text, hasPrefix: "stopped at ")
+        expect(text, contains: "after 3 events")
+        expectGreaterThan(world.now, before)
+        expectLessThan(world.now - before, .seconds(3600))
         world.embedded.maxEventsPerMove = 1_000_000
         let stopped = world.now
         _ = clock("POST", "/sim/v1/clock/advance", #"{"by":"1s"}"#)
@@ -81,7 +86,8 @@ struct SimClockEndpointTests {
     ]) func order_isRefused_andNothingChanges(_ method: String, _ tail: String, _ body: String, _ words: String) {
         let before = world.text("GET", "/sim/v1/clock").text
         let (status, text) = world.text(method, "/sim/v1/clock" + tail, body)
-        expect(status == 400 && text == words)
+        expectEqual(status, 400)
+        expectEqual(text, words)
         expectEqual(world.text("GET", "/sim/v1/clock").text, before)
     }
 }

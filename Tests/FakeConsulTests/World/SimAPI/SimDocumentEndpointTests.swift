@@ -125,7 +125,8 @@ struct SimDocumentEndpointTests {
             let names = fields.members.map(\.name), path = operation.path + (operation.path.hasSuffix("/") ? "x" : "")
             for name in names {
                 let answer = world.send(operation.method.name, path, "{\"\(name)\":[]}", at: "s1")
-                expect(answer?.status == 400 && answer?.text.contains("unknown field") == false)
+                expectEqual(answer?.status, 400)
+                expectEqual(answer?.text.contains("unknown field"), false)
             }
             let unknown = world.send(operation.method.name, path, #"{"no_such":1}"#, at: "s1")?.text ?? ""
             let known = names.isEmpty ? "" : "; the fields are " + names.joined(separator: ", ")

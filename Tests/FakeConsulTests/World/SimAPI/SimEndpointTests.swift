@@ -8,15 +8,17 @@ import Testing
 struct SimEndpointTests {
     @Test func seed_isThatOfTheWorld() throws {
         let world = try TestWorld(seed: .max)
-        expect(world.text("GET", "/sim/v1/seed").text.contains(#""18446744073709551615""#))
+        expect(world.text("GET", "/sim/v1/seed").text, contains: #""18446744073709551615""#)
     }
 
     @Test func methods_areThoseOfTheOperations() throws {
         let world = try TestWorld()
         let answer = world.send("POST", "/sim/v1/clock")
-        expect(answer.status.code == 405 && answer.headers[.allow] == "GET,PUT")
+        expectEqual(answer.status.code, 405)
+        expectEqual(answer.headers[.allow], "GET,PUT")
         let (status, text) = world.text("GET", "/sim/v1/nothing")
-        expect(status == 404 && text.contains("/sim/v1/openapi.json"))
+        expectEqual(status, 404)
+        expect(text, contains: "/sim/v1/openapi.json")
         expectEqual(world.text("DELETE", "/sim/v1/faults/").status, 404)
     }
 

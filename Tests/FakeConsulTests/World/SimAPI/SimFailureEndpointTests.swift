@@ -9,7 +9,8 @@ struct SimFailureEndpointTests {
     @Test func failure_isProduced_listed_andEnded() throws {
         let world = try TestWorld()
         let produced = world.text("POST", "/sim/v1/failures", #"{"name":"acl-not-found"}"#)
-        expect(produced.status == 200 && produced.text.contains("\"C17\""))
+        expectEqual(produced.status, 200)
+        expect(produced.text, contains: "\"C17\"")
         expectEqual(world.text("GET", "/v1/kv/a").text, "ACL not found")
         let listed = JSONValue.reading(Array(world.text("GET", "/sim/v1/failures").text.utf8))
         guard case .array(let entries)? = listed else {
@@ -29,7 +30,7 @@ struct SimFailureEndpointTests {
             expectEqual(world.text("POST", "/sim/v1/failures", #"{"name":"\#(name)"}"#).status, 200)
         }
         expectEqual(world.world.activeFailures, ["index-zero", "slow-answers"])
-        expect(world.text("DELETE", "/sim/v1/failures").text.contains("slow-answers"))
+        expect(world.text("DELETE", "/sim/v1/failures").text, contains: "slow-answers")
         expect(world.world.wire.isIdle)
     }
 
@@ -38,7 +39,8 @@ struct SimFailureEndpointTests {
         expectEqual(world.text("POST", "/sim/v1/failures", #"{"name":"connection-refused"}"#).status, 200)
         expectEqual(world.text("POST", "/sim/v1/wire", #"{"action":"hang"}"#).status, 200)
         expectEqual(world.text("DELETE", "/sim/v1/faults").status, 200)
-        expect(world.world.activeFailures.isEmpty && world.world.wire.isIdle)
+        expect(world.world.activeFailures.isEmpty)
+        expect(world.world.wire.isIdle)
         expectEqual(world.text("GET", "/v1/kv/a").status, 404)
     }
 
@@ -48,7 +50,8 @@ struct SimFailureEndpointTests {
     ]) func wrongOrder_isRefused(_ body: String, _ status: Int, _ words: String) throws {
         let world = try TestWorld()
         let answer = world.text("POST", "/sim/v1/failures", body)
-        expect(answer.status == status && answer.text.contains(words), "\(answer)")
+        expectEqual(answer.status, status, "\(answer)")
+        expect(answer.text.contains(words), "\(answer)")
         expect(world.world.activeFailures.isEmpty)
     }
 }

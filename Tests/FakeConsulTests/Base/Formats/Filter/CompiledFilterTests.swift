@@ -88,7 +88,7 @@ struct CompiledFilterTests {
         #expect(throws: FormatError(#"Selector "bogus" is not valid"#)) {
             try expression.bound(to: FilterSample.filterSchema)
         }
-        try expect(FilterExpression.unbound("") == nil)
+        try expectNil(FilterExpression.unbound(""))
         #expect(throws: FormatError("Failed to create boolean expression evaluator: " + Self.refusalOfX)) {
             try FilterExpression.unbound("x")
         }

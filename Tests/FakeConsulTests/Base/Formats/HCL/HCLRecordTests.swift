@@ -19,7 +19,7 @@ struct HCLRecordTests {
         try expectEqual(rules(text, "key_prefix"), ["b:"])
         try expectEqual(rules(text, "node"), [])
         try expectEqual(HCLRecord(parsing: text).string("acl"), "read")
-        try expect(HCLRecord(parsing: text).string("keyring") == nil)
+        try expectNil(HCLRecord(parsing: text).string("keyring"))
     }
 
     @Test func json_givesTheSameRecords() throws {

@@ -57,7 +57,7 @@ struct HILScopeTests {
             "${" + String(repeating: "(", count: 10_000), "${" + String(repeating: "-", count: 10_000) + "1}",
             "${1" + String(repeating: "+1", count: 10_000) + "}", String(repeating: "${\"", count: 10_000),
             "${" + String(repeating: "true?1:", count: 5_000) + "1}",
-        ] { expect(outcome(text).hasPrefix("! parse error at")) }
+        ] { expect(outcome(text), hasPrefix: "! parse error at") }
     }
 
     @Test func mutations_neverTrap() {

@@ -15,22 +15,29 @@ struct CharacterClassTests {
     @Test func negation_appliesToItemsAndToTheWhole() throws {
         let letters = try require(UnicodeCategories(named: "L"))
         let members = CharacterClass([.init(.categories(letters), isNegated: true), .init(.ranges([0x61...0x61]))])
-        expect(members.contains(0x31) && members.contains(0x61) && !members.contains(0x62) && !members.contains(0xe9))
+        expect(members.contains(0x31))
+        expect(members.contains(0x61))
+        expect(!members.contains(0x62))
+        expect(!members.contains(0xe9))
         let others = CharacterClass([.init(.categories(letters))], isNegated: true)
-        expect(others.contains(0x31) && !others.contains(0xe9))
+        expect(others.contains(0x31))
+        expect(!others.contains(0xe9))
     }
 
     @Test func foldedNegation_isTheRestOfTheFoldedSet() {
         let members = CharacterClass([.init(.ranges([0x6b...0x6b]), isNegated: true, foldsCase: true)])
-        expect(
-            !members.contains(0x6b) && !members.contains(0x4b) && !members.contains(0x212a) && members.contains(0x6a))
+        expect(!members.contains(0x6b))
+        expect(!members.contains(0x4b))
+        expect(!members.contains(0x212a))
+        expect(members.contains(0x6a))
     }
 
     @Test func categories_haveGoNames() {
         expectEqual(UnicodeCategories(named: "Any")?.contains(0x10ffff), true)
         expectEqual(UnicodeCategories(named: "Nd")?.contains(0x663), true)
         expectEqual(UnicodeCategories(named: "Zs")?.contains(0xa0), true)
-        expect(UnicodeCategories(named: "") == nil && UnicodeCategories(named: "l") == nil)
-        expect(UnicodeCategories(named: "Greek") == nil)
+        expectNil(UnicodeCategories(named: ""))
+        expectNil(UnicodeCategories(named: "l"))
+        expectNil(UnicodeCategories(named: "Greek"))
     }
 }

@@ -42,7 +42,7 @@ struct RegularExpressionTests {
     }
 
     @Test func firstMatch_isNilWithoutMatch() throws {
-        try expect(RegularExpression("x(y)").firstMatch(in: "xz") == nil)
+        try expectNil(RegularExpression("x(y)").firstMatch(in: "xz"))
         try expectEqual(RegularExpression("(a)|(b)").firstMatch(in: "cb"), ["b", "", "b"])
     }
 

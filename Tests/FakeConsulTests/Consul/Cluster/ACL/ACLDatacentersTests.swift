@@ -56,13 +56,12 @@ struct ACLDatacentersTests {
         expect(second.server?.store.acl.tokens[other: .uuid(accessor)] != nil)
         expectEqual(world.send("DELETE", "/v1/acl/token/" + accessor, at: second.name)?.status, 200)
         world.advance(by: .seconds(5))
-        for server in world.cluster.serverAgents {
-            expect(server.server?.store.acl.tokens[other: .uuid(accessor)] == nil)
-        }
+        for server in world.cluster.serverAgents { expectNil(server.server?.store.acl.tokens[other: .uuid(accessor)]) }
     }
 
     @Test func replicationStatus_namesTheSourceDatacenter() throws {
         let status = try world.json("GET", "/v1/acl/replication", at: second.name)
-        expect(status["Running"] == .bool(true) && status["SourceDatacenter"]?.text == "dc1")
+        expectEqual(status["Running"], .bool(true))
+        expectEqual(status["SourceDatacenter"]?.text, "dc1")
     }
 }

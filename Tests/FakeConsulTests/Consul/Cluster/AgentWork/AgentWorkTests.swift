@@ -31,8 +31,10 @@ struct AgentWorkTests {
         var event = UserEvent(name: "_rexec")
         event.payload = Array(#"{"Prefix":"_rexec","Session":"s"}"#.utf8)
         work.begin(event)
-        expect(agent.orders == [.run(.line("yes"))] && work.count == 1)
+        expectEqual(agent.orders, [.run(.line("yes"))])
+        expectEqual(work.count, 1)
         work.end()
-        expect(agent.orders.last == .kill && work.count == 0)
+        expectEqual(agent.orders.last, .kill)
+        expectEqual(work.count, 0)
     }
 }

@@ -11,12 +11,14 @@ struct LargeClusterTests {
         let world = try TestWorld(servers: 1, clients: 130)
         let cluster = world.cluster
         expectEqual(cluster.agents[5].local.antiEntropy.clusterSize, 131)
-        expect(cluster.agents[0].isFollowed && !cluster.agents[5].isFollowed)
+        expect(cluster.agents[0].isFollowed)
+        expect(!cluster.agents[5].isFollowed)
         try world.inject(.crash("c130"))
         world.advance(by: .seconds(60))
         expectEqual(cluster.memberStatus(of: cluster.agents[130], seenBy: cluster.agents[5]), .failed)
         expectEqual(world.send("GET", "/v1/agent/metrics", at: "c5")?.status, 200)
-        expect(cluster.agents[5].isFollowed && !cluster.agents[6].isFollowed)
+        expect(cluster.agents[5].isFollowed)
+        expect(!cluster.agents[6].isFollowed)
         expect(cluster.agents[5].metrics.hasCounted(.serfMember, ["join", "lan"]))
         expect(!cluster.agents[6].metrics.hasCounted(.serfMember, ["failed", "lan"]))
     }
@@ -75,6 +77,7 @@ struct LargeClusterTests {
             server = world.cluster.agents[0].server
             client = world.cluster.agents[3]
         }
-        expect(server == nil && client == nil)
+        expectNil(server)
+        expectNil(client)
     }
 }

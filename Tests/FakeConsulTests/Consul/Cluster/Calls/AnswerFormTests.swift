@@ -40,10 +40,11 @@ struct AnswerFormTests {
         expectEqual(world.answer(to: early)?.status, .ok)
         let late = ask()
         world.advance(by: .seconds(30))
-        expect(world.hangUps[monitor] == .emptyReply)
+        expectEqual(world.hangUps[monitor], .emptyReply)
         expect(world.isWaiting(late))
         world.write("/v1/kv/a", "3")
-        expect(!world.isWaiting(late) && world.answer(to: late) == nil)
+        expect(!world.isWaiting(late))
+        expectNil(world.answer(to: late))
     }
 
     @Test func answer_mayTakeLonger_withASetting() throws {

@@ -60,7 +60,7 @@ struct BodyCacheTests {
 
     @Test func replyWithoutVersion_isLeftAlone() {
         var (cache, last) = (BodyCache(), LastBody())
-        expect(text(cache.written(reply(nil), for: caller(), after: &last)) == nil)
+        expectNil(text(cache.written(reply(nil), for: caller(), after: &last)))
         expectEqual(counter.writes, 0)
     }
 
@@ -80,7 +80,7 @@ struct BodyCacheTests {
         let snapshot = saved.send("GET", "/v1/snapshot").body
         let before = other.text("GET", "/v1/kv/all?recurse").text
         expectEqual(other.send("PUT", "/v1/snapshot", body: snapshot).status, .ok)
-        expect(other.text("GET", "/v1/kv/all?recurse").text != before)
+        expectNotEqual(other.text("GET", "/v1/kv/all?recurse").text, before)
     }
 
     @Test func change_isSeenAtOnce() throws {
@@ -91,7 +91,7 @@ struct BodyCacheTests {
             expect(world.text("GET", "/v1/agent/services").text.contains(id))
             expect(world.text("GET", "/v1/catalog/service/web").text.contains(id))
             _ = world.send("PUT", "/v1/kv/all/\(number)", body: [1])
-            expect(world.text("GET", "/v1/kv/all?recurse").text.contains("all/\(number)"))
+            expect(world.text("GET", "/v1/kv/all?recurse").text, contains: "all/\(number)")
         }
     }
 }

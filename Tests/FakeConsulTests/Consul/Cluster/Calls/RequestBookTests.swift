@@ -25,7 +25,9 @@ struct RequestBookTests {
         expectEqual(book.stuckCount, 1)
         let waited = [book.forget(id(1)), book.forget(id(1))]
         expectEqual(waited, [true, false])
-        expect(book.open.isEmpty && book.stuckCount == 0 && !book.isAwaiting(id(1)))
+        expect(book.open.isEmpty)
+        expectEqual(book.stuckCount, 0)
+        expect(!book.isAwaiting(id(1)))
     }
 
     @Test func answer_arrivesOnce() {

@@ -48,7 +48,7 @@ struct CoordinateUpdatesTests {
         let client = lab.cluster.agents[3].identity.nodeName
         expect(known(lab)[client] != nil)
         expectEqual(lab.ask("PUT", "/v1/catalog/deregister", #"{"Node":"\#(client)"}"#, at: 0).status, 200)
-        expect(known(lab)[client] == nil)
+        expectNil(known(lab)[client])
         lab.run(for: .seconds(200))
         expect(known(lab)[client] != nil)
     }

@@ -36,16 +36,20 @@ struct DurableStateTests {
             .vote(term: 2, votedFor: ServerID("a")),
         ])
         expect(!state.isEmpty)
-        expect(state.raft.term == 2 && state.raft.votedFor == ServerID("a"))
-        expect(state.raft.log.lastIndex == 2 && state.raft.log.lastTerm == 2)
-        expect(state.state == nil)
+        expectEqual(state.raft.term, 2)
+        expectEqual(state.raft.votedFor, ServerID("a"))
+        expectEqual(state.raft.log.lastIndex, 2)
+        expectEqual(state.raft.log.lastTerm, 2)
+        expectNil(state.state)
     }
 
     @Test func entry_replacesLaterOnes_atTheSameIndex() throws {
         let state = try made(of: [entry(1), entry(2), entry(3), entry(2, term: 4)])
-        expect(state.raft.log.lastIndex == 2 && state.raft.log.lastTerm == 4)
+        expectEqual(state.raft.log.lastIndex, 2)
+        expectEqual(state.raft.log.lastTerm, 4)
         // The term of an entry was reached, and no vote of it is known.
-        expect(state.raft.term == 4 && state.raft.votedFor == nil)
+        expectEqual(state.raft.term, 4)
+        expectNil(state.raft.votedFor)
     }
 
     @Test func missingEntries_areRefused() throws {
@@ -58,22 +62,27 @@ struct DurableStateTests {
 
     @Test func snapshot_isFollowedByItsEntries() throws {
         let state = try made(from: snapshot(at: 5), of: [.vote(term: 1, votedFor: nil), entry(6), entry(7)])
-        expect(state.raft.log.snapshotIndex == 5 && state.raft.log.firstIndex == 6 && state.raft.log.lastIndex == 7)
+        expectEqual(state.raft.log.snapshotIndex, 5)
+        expectEqual(state.raft.log.firstIndex, 6)
+        expectEqual(state.raft.log.lastIndex, 7)
         expect(state.state?.kv.pairs["a"] != nil)
     }
 
     /// The process ended between the writing of the snapshot and that of the shorter log.
     @Test func entriesAfterTheSnapshot_areKept() throws {
         let state = try made(from: snapshot(at: 3), of: [entry(1), entry(2), entry(3), entry(4)])
-        expect(state.raft.log.firstIndex == 4 && state.raft.log.lastIndex == 4)
+        expectEqual(state.raft.log.firstIndex, 4)
+        expectEqual(state.raft.log.lastIndex, 4)
     }
 
     /// The same where the snapshot came from outside: what it does not agree with is not the cluster's.
     @Test func log_isDropped_whenTheSnapshotContradictsIt() throws {
         let shorter = try made(from: snapshot(at: 5), of: [entry(1), entry(2)])
-        expect(shorter.raft.log.lastIndex == 5 && shorter.raft.log.firstIndex == 6)
+        expectEqual(shorter.raft.log.lastIndex, 5)
+        expectEqual(shorter.raft.log.firstIndex, 6)
         let other = try made(from: snapshot(at: 2, term: 9), of: [entry(1), entry(2), entry(3)])
-        expect(other.raft.log.lastIndex == 2 && other.raft.term == 9)
+        expectEqual(other.raft.log.lastIndex, 2)
+        expectEqual(other.raft.term, 9)
     }
 
     @Test func brokenSnapshots_throwAndNeverTrap() {

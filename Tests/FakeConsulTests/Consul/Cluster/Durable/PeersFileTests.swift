@@ -33,7 +33,7 @@ struct PeersFileTests {
 
         try world.inject(.recover("s1"))
         let election = try require(world.advance(upTo: .seconds(10)) { world.leader != nil })
-        expect(election >= .seconds(5), "\(election)")
+        expectAtLeast(election, .seconds(5), "\(election)")
         expect(world.put("a", "x", at: "c1"))
         world.advance(by: .seconds(70))
         try expectEqual(peers(at: "s1", in: world), ["s1"])
@@ -126,8 +126,8 @@ struct PeersFileTests {
         let world = try survivor { #"[{"ID":"\#($0.identity.nodeID)","address":"127.0.0.1:28300","x":1}]"# }
         expect(world.put("a", "1", at: "s1"))
         expect(world.files.contains(.remove(.data, id: "raft/peers.json")))
-        expect(messages(of: world["s1"]).contains("found peers.json file, recovering Raft configuration..."))
-        expect(messages(of: world["s1"]).contains("deleted peers.json file after successful recovery"))
+        expect(messages(of: world["s1"]), contains: "found peers.json file, recovering Raft configuration...")
+        expect(messages(of: world["s1"]), contains: "deleted peers.json file after successful recovery")
     }
 
     @Test func server_neverLeads_whenTheFileHasAnotherID() throws {
@@ -151,7 +151,8 @@ struct PeersFileTests {
         folder.write(file, to: "raft/peers.json")
         try directory.ingestPeersFile(into: &plan)
         expectEqual(plan.peersFile, .ignored)
-        expect(folder.content("raft/peers.json").isEmpty && !folder.content("raft/peers.info").isEmpty)
+        expect(folder.content("raft/peers.json").isEmpty)
+        expect(!folder.content("raft/peers.info").isEmpty)
 
         folder.write(file, to: "raft/peers.json")
         let reason = "refused to recover cluster with no initial state, this is probably an operator error"

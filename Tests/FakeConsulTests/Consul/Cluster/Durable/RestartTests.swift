@@ -32,12 +32,14 @@ struct RestartTests {
         let term = consul.world.cluster.agents[0].server!.raft.term
         let again = try restarted()
         let server = again.world.cluster.agents[0].server!
-        expect(server.isLeader && server.leadership?.isEstablished == true)
+        expect(server.isLeader)
+        expectEqual(server.leadership?.isEstablished, true)
         expectEqual(server.raft.term, term + 1)
         let after = again.send("GET", "/v1/kv/a")
-        expect(index(after) == index(before) && after.body == before.body)
+        expectEqual(index(after), index(before))
+        expectEqual(after.body, before.body)
         let last = server.raft.log.lastIndex
-        expect(last > consul.world.cluster.agents[0].server!.raft.log.lastIndex)
+        expectGreaterThan(last, consul.world.cluster.agents[0].server!.raft.log.lastIndex)
         expectEqual(put("/v1/kv/b", "2", to: again), "true")
         expectEqual(index(again.send("GET", "/v1/kv/b")), String(last + 1))
         expectEqual(again.send("GET", "/v1/status/leader").body, consul.send("GET", "/v1/status/leader").body)
@@ -50,8 +52,10 @@ struct RestartTests {
         _ = put("/v1/kv/other", "2")
         let before = consul.send("GET", "/v1/kv/a?recurse")
         let after = try restarted().send("GET", "/v1/kv/a?recurse")
-        expect(before.status == .notFound && after.status == .notFound)
-        expect(index(after) == index(before) && index(after) != nil)
+        expectEqual(before.status, .notFound)
+        expectEqual(after.status, .notFound)
+        expectEqual(index(after), index(before))
+        expect(index(after) != nil)
     }
 
     @Test func cas_works_afterARestart() throws {
@@ -69,7 +73,8 @@ struct RestartTests {
         let again = try restarted()
         for path in ["/v1/catalog/nodes", "/v1/catalog/services", "/v1/catalog/service/sql", "/v1/health/node/db"] {
             let (before, after) = (consul.send("GET", path), again.send("GET", path))
-            expect(before.body == after.body && index(before) == index(after), "\(path)")
+            expectEqual(before.body, after.body, "\(path)")
+            expectEqual(index(before), index(after), "\(path)")
         }
     }
 
@@ -89,7 +94,7 @@ struct RestartTests {
 
     @Test func newSession_hasAnIDOfItsOwn() throws {
         let first = put("/v1/session/create")
-        try expect(put("/v1/session/create", to: restarted()) != first)
+        try expectNotEqual(put("/v1/session/create", to: restarted()), first)
     }
 
     @Test func snapshotAndLog_makeTheSameState() throws {
@@ -97,17 +102,19 @@ struct RestartTests {
         server.raft.timings.snapshotThreshold = 20
         server.raft.timings.trailingLogs = 5
         for number in 0..<30 { _ = put("/v1/kv/k/\(number)", "\(number)") }
-        expect(consul.disk.snapshot == nil)
+        expectNil(consul.disk.snapshot)
         consul.advance(by: .seconds(31))
         expect(consul.disk.snapshot != nil)
         server.raft.timings.snapshotInterval = .zero
         for number in 30..<57 { _ = put("/v1/kv/k/\(number)", "\(number)") }
         _ = consul.send("DELETE", "/v1/kv/k/3")
-        expect(consul.disk.snapshot != nil && consul.disk.records.count < 25)
+        expect(consul.disk.snapshot != nil)
+        expectLessThan(consul.disk.records.count, 25)
         let before = consul.send("GET", "/v1/kv/k?recurse")
         let again = try restarted()
         let after = again.send("GET", "/v1/kv/k?recurse")
-        expect(before.body == after.body && index(before) == index(after))
+        expectEqual(before.body, after.body)
+        expectEqual(index(before), index(after))
         // And once more, from what the second life kept.
         expectEqual(put("/v1/kv/last", "x", to: again), "true")
         let third = try TestWorld(disk: again.disk, now: again.now)
@@ -128,6 +135,7 @@ struct RestartTests {
     @Test func nothingIsKept_inDevMode() throws {
         let consul = try TestWorld()
         _ = consul.send("PUT", "/v1/kv/a", body: [0x31])
-        expect(consul.disk.records.isEmpty && consul.disk.snapshot == nil)
+        expect(consul.disk.records.isEmpty)
+        expectNil(consul.disk.snapshot)
     }
 }

@@ -29,9 +29,11 @@ struct ClusterFaultsTests {
     @Test func lifetime_undoesTheFault_inVirtualTime() throws {
         try world.inject(.crash("s1"), for: .seconds(30))
         world.advance(by: .seconds(29))
-        expect(process("s1") == .dead && world.cluster.faults.active.count == 1)
+        expectEqual(process("s1"), .dead)
+        expectEqual(world.cluster.faults.active.count, 1)
         world.advance(by: .seconds(1))
-        expect(process("s1") == .running && world.cluster.faults.active.isEmpty)
+        expectEqual(process("s1"), .running)
+        expect(world.cluster.faults.active.isEmpty)
     }
 
     /// Each datacenter has a node s1, but only one agent has that name.
@@ -39,7 +41,8 @@ struct ClusterFaultsTests {
         let world = try TestWorld(datacenters: "dc1=1,dc2=1")
         _ = world.ask(agent: "s1.dc2", "GET", "/v1/status/leader")
         let asked = { world.world.journalReader.count(JournalMatch(RequestMatch(agent: $0))) }
-        expect(asked("s1") == 0 && asked("s1.dc2") == 1)
+        expectEqual(asked("s1"), 0)
+        expectEqual(asked("s1.dc2"), 1)
         try world.inject(.crash("s1"))
         expectEqual(world.cluster.links[world["s1"].machine], .dead)
         expectEqual(world.cluster.links[world["s1.dc2"].machine], .running)
@@ -49,15 +52,18 @@ struct ClusterFaultsTests {
         let one = try world.inject(.crash("s1"))
         let all = try world.inject(.crash(.servers))
         world.undo(one)
-        expect(process("s1") == .dead && process("s2") == .dead)
+        expectEqual(process("s1"), .dead)
+        expectEqual(process("s2"), .dead)
         world.undo(all)
-        expect(process("s1") == .running && process("s2") == .running)
+        expectEqual(process("s1"), .running)
+        expectEqual(process("s2"), .running)
     }
 
     @Test func restartByHand_endsTheCrash() throws {
         let crash = try world.inject(.crash("s1"), for: .seconds(30))
         try world.inject(.restart("s1"))
-        expect(process("s1") == .running && world.cluster.faults.active.isEmpty)
+        expectEqual(process("s1"), .running)
+        expect(world.cluster.faults.active.isEmpty)
         try world.inject(.crash("s1"))
         world.undo(crash)
         world.advance(by: .seconds(40))
@@ -71,7 +77,7 @@ struct ClusterFaultsTests {
         try world.inject(.restart("s1"))
         let lastIndex = { world[follower].server?.raft.log.lastIndex ?? 0 }
         try world.inject(.restart(.named(follower)))
-        expect(lastIndex() > 0)
+        expectGreaterThan(lastIndex(), 0)
         try world.inject(.restart(.named(follower), wipingData: true))
         expectEqual(lastIndex(), 0)
     }
@@ -92,19 +98,21 @@ struct ClusterFaultsTests {
         let pause = try world.inject(.pause("s2"))
         expectEqual(process("s2"), .frozen)
         let request = world.submit("GET", "/v1/status/leader", at: "s2")
-        expect(world.answer(to: request) == nil)
+        expectNil(world.answer(to: request))
         world.undo(pause)
         expect(world.wait { world.answer(to: request) != nil })
         try world.inject(.pause("s2"))
         try world.inject(.resume("s2"))
-        expect(process("s2") == .running && world.cluster.faults.active.isEmpty)
+        expectEqual(process("s2"), .running)
+        expect(world.cluster.faults.active.isEmpty)
     }
 
     @Test func crash_ofAPausedProcess_leavesNoPauseBehind() throws {
         try world.inject(.pause("s2"))
         let crash = try world.inject(.crash("s2"))
         world.undo(crash)
-        expect(process("s2") == .running && world.cluster.faults.active.isEmpty)
+        expectEqual(process("s2"), .running)
+        expect(world.cluster.faults.active.isEmpty)
     }
 
     @Test func leave_isGraceful_andUndoLetsTheAgentJoinAgain() throws {
@@ -121,7 +129,8 @@ struct ClusterFaultsTests {
     @Test func leave_undoneBeforeItIsDone_keepsTheAgent() throws {
         let leave = try world.inject(.leave("c1"), for: .seconds(1))
         world.advance(by: .seconds(60))
-        expect(world.cluster.faults[leave] == nil && process("c1") == .running)
+        expectNil(world.cluster.faults[leave])
+        expectEqual(process("c1"), .running)
         expectEqual(world.cluster.state["s1"]?.members.first { $0.name == "c1" }?.status, .alive)
     }
 
@@ -144,9 +153,10 @@ struct ClusterFaultsTests {
         expectEqual(link()?.latency, LinkQuality.local.latency + .milliseconds(50))
         expectEqual(link()?.loss, Ratio(1, in: 4))
         world.undo(slow)
-        expect(link()?.latency == LinkQuality.local.latency && link()?.loss == Ratio(1, in: 4))
+        expectEqual(link()?.latency, LinkQuality.local.latency)
+        expectEqual(link()?.loss, Ratio(1, in: 4))
         world.undo(lose)
-        expect(link() == nil)
+        expectNil(link())
     }
 
     @Test func healAll_undoesEveryFault() throws {
@@ -156,8 +166,10 @@ struct ClusterFaultsTests {
         try world.inject(.partition([["s1"], ["s2"]]))
         try world.inject(.slow("s3", latency: .seconds(1)))
         expectEqual(world.cluster.healAll().map(\.id.description), ["f1", "f2", "f3", "f4"])
-        expect(world.cluster.state.links == before && world.cluster.faults.active.isEmpty)
-        expect(process("s1") == .running && process("c1") == .running)
+        expectEqual(world.cluster.state.links, before)
+        expect(world.cluster.faults.active.isEmpty)
+        expectEqual(process("s1"), .running)
+        expectEqual(process("c1"), .running)
     }
 
     // MARK: Leadership

@@ -40,7 +40,8 @@ struct FaultScheduleTests {
         // An agent that is being upgraded ends first, which can take 15 seconds.
         if world.cluster.healAll().contains(where: { $0.fault.kind == "upgrade" }) { world.advance(by: .seconds(16)) }
         let state = world.cluster.state
-        expect(state.faults.isEmpty && state.links.isEmpty)
+        expect(state.faults.isEmpty)
+        expect(state.links.isEmpty)
         expect(world.cluster.agents.allSatisfy { $0.faults == AgentFaults() && $0.wrongClock == nil })
         expect(world.cluster.serverAgents.allSatisfy { $0.server?.raft.diskFailure == nil })
         expect(state.agents.allSatisfy { $0.process == .running })

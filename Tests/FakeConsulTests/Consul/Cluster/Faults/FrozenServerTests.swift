@@ -75,7 +75,8 @@ struct FrozenServerTests {
         let runs = try Effort.seeds(48).map { try Self.wakeLeader(seed: $0, idle: idle) }
         let lost = runs.count { $0.isSessionLost }
         if Effort.isHigh { print("idle for \(idle): the session was lost in \(lost) of \(runs.count) runs") }
-        expect(lost >= runs.count / 16 && lost <= runs.count / 2, "\(lost) of \(runs.count)")
+        expectAtLeast(lost, runs.count / 16, "\(lost) of \(runs.count)")
+        expectAtMost(lost, runs.count / 2, "\(lost) of \(runs.count)")
         expectEqual(runs.count { $0.write.contains("leadership lost") }, 0)
     }
 
@@ -91,7 +92,7 @@ struct FrozenServerTests {
         expect(leader.isLeader)
         expectEqual(world.send("PUT", "/v1/session/renew/\(id)", at: leader.name)?.status, 200)
         let wait = world.advance(upTo: .seconds(30)) { leader.server?.store.sessions[id] == nil }
-        expect(wait.map { $0 > .seconds(3) && $0 < .seconds(4) } == true, "\(String(describing: wait))")
+        expectEqual(wait.map { $0 > .seconds(3) && $0 < .seconds(4) }, true, "\(String(describing: wait))")
     }
 
     @Test func unreadMessages_stayFew_duringALongFreeze() throws {

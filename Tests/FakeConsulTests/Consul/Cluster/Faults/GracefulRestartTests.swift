@@ -64,7 +64,8 @@ struct GracefulRestartTests {
         try world.json("PUT", "/v1/agent/service/register", #"{"Name":"web"}"#, at: "c1")
         let restart = try world.inject(.restart("c1", graceful: true))
         let leave = try require(world.advance(upTo: .seconds(10)) { process("c1", in: world) == .dead })
-        expect(leave > .seconds(3) && leave < .seconds(4))
+        expectGreaterThan(leave, .seconds(3))
+        expectLessThan(leave, .seconds(4))
         expectEqual(status(of: "c1", in: world), .left)
         try expectEqual(world.json("GET", "/v1/catalog/service/web", at: "s1").elements.count, 0)
         expect(world.cluster.faults[restart] != nil)
@@ -72,7 +73,8 @@ struct GracefulRestartTests {
         expectEqual(process("c1", in: world), .dead)
         world.advance(by: .milliseconds(100))
         expectEqual(process("c1", in: world), .running)
-        expect(world.cluster.faults.active.isEmpty && world.cluster.faults.restarts.isEmpty)
+        expect(world.cluster.faults.active.isEmpty)
+        expect(world.cluster.faults.restarts.isEmpty)
         world.advance(by: .seconds(10))
         try expectEqual(world.json("GET", "/v1/catalog/service/web", at: "s1").elements.count, 1)
     }
@@ -92,9 +94,11 @@ struct GracefulRestartTests {
         let old = try require(world.leader)
         try world.inject(.restart(.leader, graceful: true))
         world.advance(by: .seconds(1))
-        expect(world.leader != nil && world.leader !== old)
+        expect(world.leader != nil)
+        expect(world.leader !== old)
         let rest = try require(world.advance(upTo: .seconds(20)) { process(old.name, in: world) == .dead })
-        expect(rest > .seconds(11) && rest < .milliseconds(14_100))
+        expectGreaterThan(rest, .seconds(11))
+        expectLessThan(rest, .milliseconds(14_100))
         expect(
             world.wait { world.leader?.server?.raft.membership.latest.hasVote(ServerID(old.identity.nodeID)) == true })
     }
@@ -112,7 +116,7 @@ struct GracefulRestartTests {
         try world.inject(.restart("c1", wipingData: true, graceful: graceful, down: .seconds(20)))
         expect(world.wait { process("c1", in: world) == .dead })
         expectEqual(world.advance(upTo: .seconds(60)) { process("c1", in: world) == .running }, .seconds(20))
-        expect(world["c1"].identity.nodeID != oldID)
+        expectNotEqual(world["c1"].identity.nodeID, oldID)
     }
 
     /// After `kill -9`, the old node would keep its name, and the new one would be shut out of the catalog.
@@ -151,7 +155,7 @@ struct GracefulRestartTests {
         let world = try TestWorld(servers: 3, clients: 1)
         try world.inject(.leave("c1"), for: .seconds(2))
         let leave = try require(world.advance(upTo: .seconds(10)) { process("c1", in: world) == .dead })
-        expect(leave > .seconds(3))
+        expectGreaterThan(leave, .seconds(3))
         expectEqual(world.advance(upTo: .seconds(10)) { process("c1", in: world) == .running }, .seconds(1))
         expect(world.wait { status(of: "c1", in: world) == .alive })
     }
@@ -180,7 +184,8 @@ struct GracefulRestartTests {
         try world.inject(earlier)
         try world.inject(.restart("c1", graceful: true))
         world.advance(by: .seconds(30))
-        expect(process("c1", in: world) == .running && world.cluster.faults.active.isEmpty)
+        expectEqual(process("c1", in: world), .running)
+        expect(world.cluster.faults.active.isEmpty)
         expectEqual(world["c1"].incarnation, 2)
     }
 
@@ -204,7 +209,7 @@ struct GracefulRestartTests {
         expect(world.isWaiting(query))
         let response = try require(world.answer(to: query, within: .seconds(3))?.response)
         expectEqual(response.text, "new")
-        try expect(require(response.headers[.consulIndex].flatMap { Int($0) }) < old)
+        try expectLessThan(require(response.headers[.consulIndex].flatMap { Int($0) }), old)
     }
 
     // MARK: Reloading

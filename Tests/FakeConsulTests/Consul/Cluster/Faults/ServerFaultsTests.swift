@@ -20,7 +20,7 @@ struct ServerFaultsTests {
         try world.inject(.lag(.followers, by: .time(.seconds(5))))
         expect(world.put("a", "1", at: leaderName))
         world.advance(by: .seconds(4))
-        expect(world.value(of: "a", at: follower) == nil)
+        expectNil(world.value(of: "a", at: follower))
         world.advance(by: .seconds(2))
         expectEqual(world.value(of: "a", at: follower), "1")
     }
@@ -32,7 +32,7 @@ struct ServerFaultsTests {
         world.advance(by: .seconds(2))
         let raft = try require(world[follower].server)
         expectEqual(raft.lastApplied, raft.raft.commitIndex - 3)
-        expect(world.value(of: "k5", at: follower) == nil)
+        expectNil(world.value(of: "k5", at: follower))
         world.undo(lag)
         expectEqual(world.value(of: "k5", at: follower), "v")
     }
@@ -53,14 +53,14 @@ struct ServerFaultsTests {
         func date(_ name: String) -> String? {
             world.answer(to: world.submit("GET", "/v1/agent/services", at: name))?.headers[.date]
         }
-        expect(date("s1") == nil)
+        expectNil(date("s1"))
         let skew = try world.inject(.skewClock("s1", offset: .seconds(3600), rate: 2))
         expectEqual(date("s1"), Timestamp.httpDate(nanoseconds: (world.cluster.now + .seconds(3600)).nanoseconds))
         world.advance(by: .seconds(100))
         expectEqual(date("s1"), Timestamp.httpDate(nanoseconds: (world.cluster.now + .seconds(3700)).nanoseconds))
-        expect(date("s2") == nil)
+        expectNil(date("s2"))
         world.undo(skew)
-        expect(date("s1") == nil)
+        expectNil(date("s1"))
     }
 
     @Test func leaderWithASlowClock_countsSessionsLonger() throws {
@@ -81,7 +81,7 @@ struct ServerFaultsTests {
         expect(world.put("a", "1", at: leaderName))
         let log = try require(world.leader?.server?.raft.log)
         let entry = try require(log[log.lastIndex])
-        expect(world.cluster.now - entry.proposedAt >= .seconds(60))
+        expectAtLeast(world.cluster.now - entry.proposedAt, .seconds(60))
     }
 
     // MARK: Disks
@@ -100,7 +100,7 @@ struct ServerFaultsTests {
         let fill = try world.inject(.fillDisk(.followers))
         let write = world.submit("PUT", "/v1/kv/a", "1", at: leaderName)
         world.advance(by: .seconds(3))
-        expect(world.answer(to: write) == nil)
+        expectNil(world.answer(to: write))
         world.undo(fill)
         expect(world.wait(.seconds(30)) { world.answer(to: write) != nil })
     }
@@ -115,17 +115,19 @@ struct ServerFaultsTests {
             return world.cluster.now - start
         }
         let write = time("PUT", "/v1/kv/a")
-        expect(write >= .seconds(4) && write < .seconds(5), "\(write)")
-        expect(time("GET", "/v1/kv/a") < .milliseconds(10))
+        expectAtLeast(write, .seconds(4), "\(write)")
+        expectLessThan(write, .seconds(5), "\(write)")
+        expectLessThan(time("GET", "/v1/kv/a"), .milliseconds(10))
         let writes = (0..<20).map { world.submit("PUT", "/v1/kv/\($0)", at: leaderName) }
-        expect(time("GET", "/v1/kv/a?consistent") > .seconds(1))
+        expectGreaterThan(time("GET", "/v1/kv/a?consistent"), .seconds(1))
         world.advance(by: .seconds(8))
         // All that wait are written at once.
         expect(writes.allSatisfy { world.answer(to: $0) != nil })
         world.advance(by: .seconds(60))
-        expect(world.leader === leader && leader.server?.raft.term == term)
+        expect(world.leader === leader)
+        expectEqual(leader.server?.raft.term, term)
         world.undo(slow)
-        expect(time("PUT", "/v1/kv/a") < .milliseconds(100))
+        expectLessThan(time("PUT", "/v1/kv/a"), .milliseconds(100))
     }
 
     @Test func diskThatHangs_failsWritesAfterHalfAMinute_andCatchesUpOnceItIsRepaired() throws {
@@ -135,11 +137,12 @@ struct ServerFaultsTests {
         let second = world.send("PUT", "/v1/kv/second", "1", at: leader)
         expectEqual(second?.status, 500)
         expectEqual(second?.text, "raft apply failed: timed out enqueuing operation")
-        expect(world.answer(to: first) == nil && leaderName == leader)
+        expectNil(world.answer(to: first))
+        expectEqual(leaderName, leader)
         world.undo(slow)
         expect(world.wait { world.answer(to: first) != nil })
         expectEqual(world.value(of: "first", at: leader), "1")
-        expect(world.value(of: "second", at: leader) == nil)
+        expectNil(world.value(of: "second", at: leader))
     }
 
     /// A vote takes several writes, and so does the candidate's own.
@@ -159,7 +162,8 @@ struct ServerFaultsTests {
         expectEqual(world.send("GET", "/v1/status/leader", at: "s1").map { $0.status }, 500)
         expectEqual(world.send("GET", "/v1/status/leader", at: "s1")?.text, "boom")
         let through = world.send("GET", "/v1/kv/a", at: "c1")
-        expect(through?.status == 500 && through?.text == "rpc error making call: boom")
+        expectEqual(through?.status, 500)
+        expectEqual(through?.text, "rpc error making call: boom")
         world.undo(gray)
         expectEqual(world.send("GET", "/v1/kv/a", at: "c1")?.status, 404)
     }
@@ -168,10 +172,10 @@ struct ServerFaultsTests {
         let stall = try world.inject(.gray("s1", .stall(.seconds(3))))
         let start = world.cluster.now
         expectEqual(world.send("GET", "/v1/status/leader", at: "s1")?.status, 200)
-        expect(world.cluster.now - start >= .seconds(3))
+        expectAtLeast(world.cluster.now - start, .seconds(3))
         world.undo(stall)
         try world.inject(.gray("s1", .stall(nil)))
-        expect(world.send("GET", "/v1/status/leader", at: "s1") == nil)
+        expectNil(world.send("GET", "/v1/status/leader", at: "s1"))
     }
 
     @Test func simulationAPI_answers_whenAllAgentsAreDown() throws {

@@ -32,7 +32,7 @@ struct ClusterGossipTests {
         for agent in harness.cluster.agents { expectEqual(harness.cluster.members(seenBy: agent).count, 5) }
         for name in ["s1", "s2", "s3", "c1", "c2"] { expectEqual(serfHealth(name, in: harness), .passing) }
         expectEqual(harness.cluster.wanMembers(seenBy: harness["s2"])?.count, 3)
-        expect(harness.cluster.wanMembers(seenBy: harness["c1"]) == nil)
+        expectNil(harness.cluster.wanMembers(seenBy: harness["c1"]))
         let answer = try require(harness.send("GET", "/v1/agent/members?wan=1", at: "c1"))
         expectEqual(answer.text, "null")
     }
@@ -42,12 +42,13 @@ struct ClusterGossipTests {
         let client = harness["c1"]
         harness.cluster.crash(client)
         let failed = try require(harness.advance(upTo: .seconds(20)) { serfHealth("c1", in: harness) == .critical })
-        expect(failed > .seconds(4) && failed < .seconds(9))
+        expectGreaterThan(failed, .seconds(4))
+        expectLessThan(failed, .seconds(9))
         harness.advance(by: .seconds(1))
         expectEqual(status(client, by: harness["c2"], in: harness), .failed)
         harness.cluster.restart(client)
         let back = try require(harness.advance(upTo: .seconds(5)) { serfHealth("c1", in: harness) == .passing })
-        expect(back < .seconds(1))
+        expectLessThan(back, .seconds(1))
     }
 
     @Test func deadServer_leavesItsGroup_andReturnsAsAVoterInTime() throws {
@@ -56,25 +57,27 @@ struct ClusterGossipTests {
         let name = dead.identity.nodeName
         harness.cluster.crash(dead)
         let removed = try require(harness.advance(upTo: .seconds(30)) { group(harness).servers.count == 2 })
-        expect(removed > .seconds(5) && removed < .seconds(19))
+        expectGreaterThan(removed, .seconds(5))
+        expectLessThan(removed, .seconds(19))
         _ = harness.advance(upTo: .seconds(1)) { serfHealth(name, in: harness) == nil }
-        expect(serfHealth(name, in: harness) == nil)
+        expectNil(serfHealth(name, in: harness))
         harness.advance(by: .seconds(1))
         expectEqual(status(dead, by: harness.leader!, in: harness), .left)
         let other = follower2(harness, not: dead)
         let health = try require(harness.send("GET", "/v1/operator/autopilot/health", at: other.name))
-        expect(health.text.contains(#""FailureTolerance":0"#))
+        expect(health.text, contains: #""FailureTolerance":0"#)
         harness.cluster.restart(dead)
         let id = ServerID(dead.identity.nodeID)
         let joined = try require(harness.advance(upTo: .seconds(5)) { group(harness).contains(id) })
-        expect(joined < .seconds(1))
+        expectLessThan(joined, .seconds(1))
         expect(!group(harness).hasVote(id))
         let voter = try require(harness.advance(upTo: .seconds(40)) { group(harness).hasVote(id) })
-        expect(voter > .seconds(9) && voter < .seconds(24))
+        expectGreaterThan(voter, .seconds(9))
+        expectLessThan(voter, .seconds(24))
         harness.advance(by: .seconds(3))
         let healthy = try require(harness.send("GET", "/v1/operator/autopilot/health", at: harness.leader!.name))
         expectEqual(healthy.status, 200)
-        expect(healthy.text.hasPrefix(#"{"Healthy":true,"FailureTolerance":1,"Servers":[{"ID":"#))
+        expect(healthy.text, hasPrefix: #"{"Healthy":true,"FailureTolerance":1,"Servers":[{"ID":"#)
     }
 
     private func follower2(_ harness: TestWorld, not dead: Agent) -> Agent {
@@ -95,13 +98,13 @@ struct ClusterGossipTests {
         let old = harness.leader!
         harness.cluster.crash(old)
         let elected = try require(harness.advance(upTo: .seconds(20)) { harness.leader != nil })
-        expect(elected < .seconds(8))
+        expectLessThan(elected, .seconds(8))
         let health = try require(harness.send("GET", "/v1/operator/autopilot/health", at: harness.leader!.name))
         expectEqual(health.status, 429)
-        expect(health.text.hasPrefix(#"{"Healthy":false,"FailureTolerance":0,"Servers":"#))
+        expect(health.text, hasPrefix: #"{"Healthy":false,"FailureTolerance":0,"Servers":"#)
         _ = try require(harness.advance(upTo: .seconds(40)) { group(harness).servers.count == 2 })
         harness.advance(by: .seconds(5))
-        expect(serfHealth(old.identity.nodeName, in: harness) == nil)
+        expectNil(serfHealth(old.identity.nodeName, in: harness))
     }
 
     @Test func client_leaves_andIsGoneFromTheCatalog() throws {
@@ -110,10 +113,12 @@ struct ClusterGossipTests {
         let start = harness.now
         let id = harness.submit("PUT", "/v1/agent/leave", at: client.name)
         let gone = try require(harness.advance(upTo: .seconds(3)) { serfHealth("c2", in: harness) == nil })
-        expect(gone > .milliseconds(200) && gone < .milliseconds(800))
+        expectGreaterThan(gone, .milliseconds(200))
+        expectLessThan(gone, .milliseconds(800))
         let (response, at) = try require(harness.answer(to: id, within: .seconds(60)))
         expectEqual(response.status, .ok)
-        expect(at - start > .milliseconds(3_300) && at - start < .milliseconds(3_800))
+        expectGreaterThan(at - start, .milliseconds(3_300))
+        expectLessThan(at - start, .milliseconds(3_800))
         harness.advance(by: .seconds(1))
         expectEqual(harness.cluster.links[client.machine], .dead)
         harness.advance(by: .seconds(60))
@@ -127,11 +132,12 @@ struct ClusterGossipTests {
         let id = harness.submit("PUT", "/v1/agent/leave", at: old.name)
         let elected = try require(
             harness.advance(upTo: .seconds(5)) { harness.leader != nil && harness.leader !== old })
-        expect(elected < .seconds(1))
+        expectLessThan(elected, .seconds(1))
         let answer = try require(harness.answer(to: id, within: .seconds(60)))
         expectEqual(answer.response.status.code, 200)
         let took = harness.now - start
-        expect(took > .milliseconds(12_600) && took < .milliseconds(14_100))
+        expectGreaterThan(took, .milliseconds(12_600))
+        expectLessThan(took, .milliseconds(14_100))
         expectEqual(group(harness).servers.count, 2)
         harness.advance(by: .seconds(3))
         let health = try require(harness.send("GET", "/v1/operator/autopilot/health", at: harness.leader!.name))
@@ -150,7 +156,7 @@ struct ClusterGossipTests {
         harness.advance(by: .seconds(12))
         _ = harness.send("PUT", "/v1/agent/force-leave/c1", at: "c2")
         expectEqual(status(harness["c1"], by: harness["s1"], in: harness), .left)
-        expect(serfHealth("c1", in: harness) == nil)
+        expectNil(serfHealth("c1", in: harness))
         _ = harness.send("PUT", "/v1/agent/force-leave/c1?prune", at: "c2")
         expectEqual(status(harness["c1"], by: harness["s1"], in: harness), .none)
     }
@@ -168,7 +174,7 @@ struct ClusterGossipTests {
         harness.cluster.topologyChanged()
         let id = ServerID(lone.identity.nodeID)
         let back = try require(harness.advance(upTo: .seconds(60)) { group(harness).contains(id) })
-        expect(back < .seconds(37))
+        expectLessThan(back, .seconds(37))
         _ = try require(harness.advance(upTo: .seconds(60)) { group(harness).hasVote(id) })
         harness.advance(by: .seconds(30))
         expectEqual(serfHealth(lone.identity.nodeName, in: harness), .passing)
@@ -183,7 +189,7 @@ struct ClusterGossipTests {
         let outside = #"{"Node":"outside","Address":"10.0.0.8"}"#
         expectEqual(harness.send("PUT", "/v1/catalog/register", outside, at: leader.name)?.status, 200)
         harness.advance(by: .seconds(61))
-        expect(leader.server?.store.catalog.node(named: "ghost") == nil)
+        expectNil(leader.server?.store.catalog.node(named: "ghost"))
         expect(leader.server?.store.catalog.node(named: "outside") != nil)
     }
 
@@ -196,26 +202,27 @@ struct ClusterGossipTests {
         expectEqual(fired.status, 200)
         harness.advance(by: .seconds(1))
         for name in ["s1", "s2", "s3", "c1"] { expectEqual(harness[name].events.count, 1) }
-        expect(lone.events.count == 0)
+        expectEqual(lone.events.count, 0)
     }
 
     @Test func healthyDay_costsNothingForGossipAndAutopilot() throws {
         let harness = try settled()
-        expect(harness.cluster.gossip.nextDeadline == nil)
+        expectNil(harness.cluster.gossip.nextDeadline)
         harness.advance(by: .seconds(130))
         let autopilot: AutopilotRounds = try require(harness.leader?.server?.leadership?.duty())
-        expect(autopilot.checking == nil)
-        expect(autopilot.deciding == nil)
+        expectNil(autopilot.checking)
+        expectNil(autopilot.deciding)
     }
 
     @Test func agent_countsItsPeers() throws {
         let harness = try settled()
         let server = try require(harness.send("GET", "/v1/agent/self", at: follower(of: harness).name))
-        expect(server.text.contains(#""num_peers":"2""#))
-        expect(server.text.contains(#""leader_addr":"\#(harness.leader!.identity.serverAddress)""#))
-        expect(server.text.contains(#""members":"5""#) && server.text.contains(#""members":"3""#))
+        expect(server.text, contains: #""num_peers":"2""#)
+        expect(server.text, contains: #""leader_addr":"\#(harness.leader!.identity.serverAddress)""#)
+        expect(server.text, contains: #""members":"5""#)
+        expect(server.text, contains: #""members":"3""#)
         let client = try require(harness.send("GET", "/v1/agent/self", at: "c1"))
-        expect(client.text.contains(#""known_servers":"3""#))
+        expect(client.text, contains: #""known_servers":"3""#)
     }
 }
 
@@ -226,7 +233,7 @@ struct ClusterFederationTests {
         let (first, client, second) = (cluster.agents[0], cluster.agents[1], cluster.agents[2])
         expectEqual(cluster.wanMembers(seenBy: first)?.map(\.name), ["s1.dc1", "s1.dc2", "s1.dc3"])
         expectEqual(cluster.members(seenBy: first).map(\.name), ["s1", "c1"])
-        expect(cluster.wanMembers(seenBy: client) == nil)
+        expectNil(cluster.wanMembers(seenBy: client))
         cluster.crash(second)
         cluster.advance(to: cluster.now + .seconds(30))
         expectEqual(cluster.memberStatus(of: second, seenBy: first), .alive)

@@ -21,9 +21,11 @@ struct JoinTests {
         let (address, failure) = (address.replacing("SERF", with: port), failure.replacing("SERF", with: port))
         let answer = world.text("PUT", "/v1/agent/join/\(address)")
         if failure.isEmpty {
-            expect(answer.status == 200 && answer.text.isEmpty)
+            expectEqual(answer.status, 200)
+            expect(answer.text.isEmpty)
         } else {
-            expect(answer.status == 500 && answer.text == Self.multi + failure + "\n\n")
+            expectEqual(answer.status, 500)
+            expectEqual(answer.text, Self.multi + failure + "\n\n")
         }
     }
 

@@ -45,8 +45,10 @@ struct KnownMembersTests {
         let settings = #","retry_join_wan":["far"],"retry_interval_wan":"40s","retry_max_wan":2"#
         let process = try LoneProcess(settings)
         process.world.advance(by: .seconds(60))
-        expect(process.contacts == ["far:28302", "far:28302"] && process.exitStatus == nil)
+        expectEqual(process.contacts, ["far:28302", "far:28302"])
+        expectNil(process.exitStatus)
         process.world.advance(by: .seconds(40))
-        expect(process.contacts.count == 3 && process.exitStatus == 1)
+        expectEqual(process.contacts.count, 3)
+        expectEqual(process.exitStatus, 1)
     }
 }

@@ -69,7 +69,8 @@ struct MissedGossipTests {
         expectEqual(raft.raft.membership.latest.server(new)?.suffrage, .nonvoter)
         expectEqual(Self.logCount(of: "removed server with duplicate address", at: leader), 1)
         let wait = try require(world.advance(upTo: .seconds(60)) { raft.raft.membership.latest.hasVote(new) })
-        expect(wait > .seconds(9) && wait < .seconds(22), "\(wait)")
+        expectGreaterThan(wait, .seconds(9), "\(wait)")
+        expectLessThan(wait, .seconds(22), "\(wait)")
         expect(leader.isLeader)
         expectEqual(raft.store.catalog.node(named: follower.identity.nodeName)?.value.id, old.name)
     }

@@ -57,7 +57,7 @@ struct ReturningAgentTests {
             try lab.restart(after: .seconds(1))
             return lab.wait(for: "", within: .seconds(4))
         }
-        expect(times.count { $0.map { $0 <= .milliseconds(500) } ?? false } >= 5, "\(times)")
+        expectAtLeast(times.count { $0.map { $0 <= .milliseconds(500) } ?? false }, 5, "\(times)")
     }
 
     @Test(arguments: Effort.seeds(2)) func deadInstance_staysHealthy_whenItsMachineIsReplacedAtOnce(seed: UInt64) throws
@@ -71,7 +71,7 @@ struct ReturningAgentTests {
         lab.world.advance(by: .seconds(10))
         lab.world.undo(leave)
         lab.register("new")
-        expect(try require(lab.wait(for: "new")) < .seconds(14))
+        try expectLessThan(require(lab.wait(for: "new")), .seconds(14))
     }
 
     @Test(arguments: Effort.seeds(2)) func newInstance_isHealthySoon_whenItsMachineIsReplacedAfterItsFailure(
@@ -79,7 +79,7 @@ struct ReturningAgentTests {
     ) throws {
         let lab = try Lab(seed: seed)
         try lab.restart(after: .seconds(10), wipingData: true)
-        expect(try require(lab.wait(for: "new")) < .seconds(4))
+        try expectLessThan(require(lab.wait(for: "new")), .seconds(4))
     }
 
     @Test(arguments: [false, true]) func instanceAtANewAddress_staysUnhealthy_whenItIsEarly(wipesData: Bool) throws {
@@ -98,6 +98,6 @@ struct ReturningAgentTests {
         let lab = try Lab(seed: seed)
         try lab.restart(after: .seconds(15), wipingData: seed % 2 == 0, atNewAddress: true)
         let time = try require(lab.wait(for: seed % 2 == 0 ? "new" : "old"))
-        expect((Duration.seconds(30)...Duration.seconds(61)).contains(time), "\(time)")
+        expect(time, isIn: Duration.seconds(30)...Duration.seconds(61), "\(time)")
     }
 }

@@ -23,7 +23,7 @@ struct RateLimitRetryTests {
         expectEqual(direct.last?.after, .zero)
         let forwarded = try (0..<40).map { _ in try require(world.send("PUT", "/v1/kv/a", at: follower.name)) }
         expect(forwarded.allSatisfy { $0.status == 200 && $0.seconds < 3.1 }, "\(forwarded.map(\.seconds))")
-        expect(forwarded.map(\.seconds).reduce(0, +) > 19)
+        expectGreaterThan(forwarded.map(\.seconds).reduce(0, +), 19)
     }
 
     @Test func readsAndDNS_waitAtAClientAgent() throws {
@@ -31,14 +31,14 @@ struct RateLimitRetryTests {
         let start = world.now
         for _ in 0..<40 { expectEqual(world.send("GET", "/v1/kv/a", at: "c1")?.status, 404) }
         for _ in 0..<20 { expectEqual(world.askDNS("consul.service.consul", at: "c1")?.code, .noError) }
-        expect(world.now - start > .seconds(19))
+        expectGreaterThan(world.now - start, .seconds(19))
     }
 
     @Test func read_failsAfterTheHoldTimeout_whenTheLimitNeverAllowsIt() throws {
         let world = try cluster(#""read_rate":0"#)
         let answer = try require(world.send("GET", "/v1/kv/a", at: "c1"))
         expectEqual(answer.status, 429)
-        expect((7.0...21.1).contains(answer.seconds), "\(answer.seconds)")
+        expect(answer.seconds, isIn: 7.0...21.1, "\(answer.seconds)")
     }
 
     /// A real cluster accepted 8 writes a second, and rejected 1.2 to 1.6% of them and 3% of the renewals.
@@ -60,9 +60,9 @@ struct RateLimitRetryTests {
         for number in 0..<6 { repeatPut("/v1/kv/k\(number)", every: .milliseconds(100)) }
         for session in sessions { repeatPut("/v1/session/renew/" + session, every: .seconds(5)) }
         world.advance(by: .seconds(40))
-        expect((400...520).contains(statuses.count), "\(statuses.count)")
-        expect(statuses.count { $0 != 200 } * 100 < statuses.count * 5, "\(statuses.filter { $0 != 200 })")
-        expect(try require(world.leader?.server).store.sessions.all.count >= 8)
+        expect(statuses.count, isIn: 400...520, "\(statuses.count)")
+        expectLessThan(statuses.count { $0 != 200 } * 100, statuses.count * 5, "\(statuses.filter { $0 != 200 })")
+        try expectAtLeast(require(world.leader?.server).store.sessions.all.count, 8)
     }
 
     @Test func antiEntropy_waitsForTheLimit() throws {
@@ -90,7 +90,7 @@ struct RateLimitRetryTests {
         for _ in 0..<11 { _ = world.put("flood", "x", at: leader.name) }
         let id = world.submit("PUT", "/v1/kv/a", "late", at: follower.name)
         world.advance(by: .milliseconds(5))
-        expect(world.cluster.requests.pausedClients == 1)
+        expectEqual(world.cluster.requests.pausedClients, 1)
         try world.inject(.pause(.named(follower.name)), for: .seconds(3))
         world.change { world in
             var configuration = leader.configuration
@@ -117,7 +117,7 @@ struct RateLimitRetryTests {
         world.advance(by: .seconds(30))
         let answer = try require(world.send("PUT", "/v1/kv/a", at: "s3"))
         expectEqual(answer.text, "No cluster leader")
-        expect(answer.after <= .milliseconds(1))
+        expectAtMost(answer.after, .milliseconds(1))
     }
 
     /// A server checks its own limit before it forwards a call, and only a client agent retries that error.

@@ -40,7 +40,7 @@ struct RequestLimitsTests {
                 "[DEBUG] agent.server.rpc-rate-limit: RPC exceeded allowed rate limit: rpc=KVS.Apply "
                     + "source_addr=127.0.0.1:28300 limit_type=global/write limit_enforced=true"))
         world.advance(by: .seconds(10))
-        expect(world.send("GET", "/v1/agent/metrics").text.contains("consul.rpc.rate_limit.exceeded"))
+        expect(world.send("GET", "/v1/agent/metrics").text, contains: "consul.rpc.rate_limit.exceeded")
     }
 
     @Test func permissiveMode_onlyLogs_andDisabledModeDoesNothing() throws {

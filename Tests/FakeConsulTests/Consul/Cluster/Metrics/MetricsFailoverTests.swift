@@ -25,14 +25,16 @@ struct MetricsFailoverTests {
         let lab = settled(seed: seed)
         let old = try require(lab.leader)
         let client = lab.clients.lowerBound
-        expect(lab.scrape(old)["consul_server_isLeader"] == 1 && lab.scrape(old)["consul_raft_peers"] == 3)
+        expectEqual(lab.scrape(old)["consul_server_isLeader"], 1)
+        expectEqual(lab.scrape(old)["consul_raft_peers"], 3)
         let before = lab.scrape(client)
         lab.crash(old)
         lab.wait(.seconds(30)) { lab.leader != nil && lab.leader != old }
         let new = try require(lab.leader)
         lab.run(for: .milliseconds(200))
         let early = lab.scrape(new)
-        expect(early["consul_raft_state_leader"] == 1 && early["consul_raft_peers"] == 3)
+        expectEqual(early["consul_raft_state_leader"], 1)
+        expectEqual(early["consul_raft_peers"], 3)
         expectEqual(early["consul_raft_state_candidate"].map { $0 >= 1 }, true)
         let timeouts = lab.liveServers.compactMap { lab.scrape($0)["consul_raft_transition_heartbeat_timeout"] }
         expect(timeouts.contains { $0 >= 1 })
@@ -45,10 +47,10 @@ struct MetricsFailoverTests {
         for agent in lab.liveServers + [client] {
             expect(wait(lab, agent, "serf_member_failed{network=\"lan\"}", 1) != nil)
         }
-        try expect(require(wait(lab, new, "autopilot_healthy", 0)) < 5)
+        try expectLessThan(require(wait(lab, new, "autopilot_healthy", 0)), 5)
         expectEqual(lab.scrape(new)["consul_autopilot_failure_tolerance"], 0)
-        try expect(require(wait(lab, new, "members_servers{datacenter=\"dc1\"}", 2)) <= 10)
-        try expect(require(wait(lab, new, "raft_peers", 2)) < 20)
+        try expectAtMost(require(wait(lab, new, "members_servers{datacenter=\"dc1\"}", 2)), 10)
+        try expectLessThan(require(wait(lab, new, "raft_peers", 2)), 20)
         expect(wait(lab, new, "autopilot_healthy", 1) != nil)
         expect(wait(lab, new, "server_isLeader", 1) != nil)
     }
@@ -62,17 +64,19 @@ struct MetricsFailoverTests {
         let early = lab.scrape(leader)
         expectEqual(early["consul_raft_transition_leader_lease_timeout"], 1)
         expectEqual(early["consul_raft_state_follower"], follows + 1)
-        expect(early["consul_server_isLeader"] == 1 && early["consul_mesh_active_root_ca_expiry"]?.isNaN == true)
+        expectEqual(early["consul_server_isLeader"], 1)
+        expectEqual(early["consul_mesh_active_root_ca_expiry"]?.isNaN, true)
         lab.run(for: .seconds(20))
         let later = lab.scrape(leader)
-        expect(later["consul_server_isLeader"] == 0 && later["consul_autopilot_healthy"] == 0)
+        expectEqual(later["consul_server_isLeader"], 0)
+        expectEqual(later["consul_autopilot_healthy"], 0)
         let elections = (later["consul_raft_state_candidate"] ?? 0) - (early["consul_raft_state_candidate"] ?? 0)
-        expect((8...20).contains(elections), "\(elections)")
+        expect(elections, isIn: 8...20, "\(elections)")
         // A client agent's calls fail.
         let client = lab.clients.lowerBound
         _ = lab.ask("GET", "/v1/kv/a", at: client)
         let failed = lab.scrape(client).values.filter { $0.key.hasPrefix("consul_client_rpc_failed") }.map(\.value)
-        expect(failed.reduce(0, +) >= 1)
+        expectAtLeast(failed.reduce(0, +), 1)
     }
 
     @Test func partitionedLeader_isReplaced_andFlapsWhenItIsBack() throws {
@@ -82,25 +86,27 @@ struct MetricsFailoverTests {
         lab.partition([[old], rest])
         lab.run(for: .seconds(25))
         let new = try require(rest.first { lab.cluster.agents[$0].isLeader })
-        expect(lab.scrape(new)["consul_server_isLeader"] == 1 && lab.scrape(old)["consul_server_isLeader"] == 0)
+        expectEqual(lab.scrape(new)["consul_server_isLeader"], 1)
+        expectEqual(lab.scrape(old)["consul_server_isLeader"], 0)
         expectEqual(lab.scrape(old)["consul_raft_transition_leader_lease_timeout"], 1)
         lab.healLinks()
         lab.run(for: .seconds(30))
         let failed = lab.scrape(new)["consul_serf_member_failed{network=\"lan\"}"]
-        expect(failed == 1 && lab.scrape(new)["consul_serf_member_flap{network=\"lan\"}"] == 1)
+        expectEqual(failed, 1)
+        expectEqual(lab.scrape(new)["consul_serf_member_flap{network=\"lan\"}"], 1)
     }
 
     @Test func slowLink_showsInTheLeadersLastContact() throws {
         let lab = settled()
         let leader = try require(lab.leader)
         func contact() -> Double { lab.scrape(leader)["consul_raft_leader_lastContact{quantile=\"0.5\"}"] ?? .nan }
-        expect(contact() < 100)
+        expectLessThan(contact(), 100)
         lab.act { cluster in
             cluster.links.usual.latency = .milliseconds(150)
             cluster.topologyChanged()
         }
         lab.run(for: .seconds(20))
-        expect(contact() > 100, "\(contact())")
+        expectGreaterThan(contact(), 100, "\(contact())")
     }
 
     @Test func sameSeed_sameMetrics() {
@@ -110,6 +116,7 @@ struct MetricsFailoverTests {
             return lab.ask("GET", "/v1/agent/metrics?format=prometheus", at: 0).text
         }
         let first = text()
-        expect(first == text() && first.count > 50_000)
+        expectEqual(first, text())
+        expectGreaterThan(first.count, 50_000)
     }
 }

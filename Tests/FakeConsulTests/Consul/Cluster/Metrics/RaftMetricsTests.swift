@@ -54,11 +54,11 @@ struct RaftMetricsTests {
         let before = count("wal_log_entries_written")
         for number in 0..<10 { _ = lab.ask("PUT", "/v1/kv/\(number)", "x", at: 0) }
         let written = count("wal_log_entries_written")
-        expect((before + 10...before + 12).contains(written), "\(before) and \(written)")
+        expect(written, isIn: before + 10...before + 12, "\(before) and \(written)")
         expectEqual(count("wal_log_appends"), written)
         lab.run(for: .seconds(120))
-        expect(count("wal_log_entries_read") >= written)
-        expect(count("logstore_verifier_ranges_verified") >= 2)
+        expectAtLeast(count("wal_log_entries_read"), written)
+        expectAtLeast(count("logstore_verifier_ranges_verified"), 2)
         expectEqual(count("boltdb_storeLogs_count"), 0)
     }
 }
@@ -100,7 +100,7 @@ struct UnreadableMetricsTests {
         expectEqual(String(decoding: answer.body, as: UTF8.self), "json: unsupported value: NaN")
         let other = try server(release, at: second)
         let elected = wait(other) { other.scrape["consul_mesh_active_root_ca_expiry"]?.isNaN == false }
-        expect((Duration.seconds(5)...Duration.seconds(10)).contains(elected), "\(elected)")
+        expect(elected, isIn: Duration.seconds(5)...Duration.seconds(10), "\(elected)")
         let isSoon = elected < .seconds(10 - second)
         expectEqual(waitForMetrics(world), isSoon ? elected : .seconds(20 - second))
     }
@@ -113,7 +113,7 @@ struct UnreadableMetricsTests {
         // The stream begins, and ends without data.
         let stream = world.submit("GET", "/v1/agent/metrics/stream")
         expectEqual(waitForMetrics(world), .seconds(20 - second))
-        expect(world.pieces[stream] == nil)
+        expectNil(world.pieces[stream])
     }
 
     @Test(arguments: ["1.16", "1.22"], 0..<10) func metricsOfADevAgent_areReadableAtOnce(
@@ -132,7 +132,7 @@ struct UnreadableMetricsTests {
         let old = try require(lab.leader)
         lab.act { $0.tell($0.agents[old]) { _ = try? $0.transferLeadership(to: nil) } }
         lab.run(for: .seconds(2))
-        expect(lab.leader != old)
+        expectNotEqual(lab.leader, old)
         func status() -> Int { lab.ask("GET", "/v1/agent/metrics", at: old).status }
         expectEqual(status(), 200)
         lab.run(for: .seconds(5))

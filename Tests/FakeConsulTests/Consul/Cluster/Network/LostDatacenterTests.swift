@@ -37,9 +37,9 @@ struct LostDatacenterTests {
         awaitGossip()
         // By now, a failed keep-alive has closed the old connection.
         world.advance(by: .seconds(6))
-        expect(world.send("GET", target, at: "s1", within: .seconds(12)) == nil)
+        expectNil(world.send("GET", target, at: "s1", within: .seconds(12)))
         expect(world.wait(.seconds(170)) { world["s1"].remoteServers["dc2"]?.isOffline == true })
-        expect((Duration.seconds(110)...(.seconds(150))).contains(world.now - start), "\(world.now - start)")
+        expect(world.now - start, isIn: Duration.seconds(110)...(.seconds(150)), "\(world.now - start)")
         expectEqual(world.send("GET", target, at: "s1", within: .zero)?.text, offline)
         world.cluster.thaw(world["s1.dc2"])
         world.advance(by: .seconds(60))

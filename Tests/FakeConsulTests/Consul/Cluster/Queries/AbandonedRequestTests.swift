@@ -17,7 +17,7 @@ struct AbandonedRequestTests {
         expectEqual(world.cluster.blockedClientCount, 0)
         expectEqual(world.cluster.parked.count(on: world["s1"].number), 1)
         let time = try require(world.advance(upTo: .seconds(13)) { !world.isWaiting(id) })
-        expect(time >= .milliseconds(11_800))
+        expectAtLeast(time, .milliseconds(11_800))
         expect(world.cluster.requests.abandoned.isEmpty)
     }
 

@@ -31,11 +31,14 @@ struct QueryFailoverTests {
             expectEqual(harness.send("POST", "/v1/query", body, at: "s0")?.status, 200)
         }
         let near = harness.send("GET", "/v1/query/near/execute", at: "s0")?.text ?? ""
-        expect(near.contains(#""Datacenter":"dc3","PeerName":"","Failovers":"#) && near.contains(#""TTL":"3s""#))
+        expect(near, contains: #""Datacenter":"dc3","PeerName":"","Failovers":"#)
+        expect(near, contains: #""TTL":"3s""#)
         let named = harness.send("GET", "/v1/query/named/execute", at: "s0")?.text ?? ""
-        expect(named.contains(#""Node":"n""#) && named.contains(#""Datacenter":"dc3","PeerName":"","Failovers":1"#))
+        expect(named, contains: #""Node":"n""#)
+        expect(named, contains: #""Datacenter":"dc3","PeerName":"","Failovers":1"#)
         harness.cluster.crash(harness["s2"])
         let lost = harness.send("GET", "/v1/query/named/execute", at: "s0")
-        expect(lost?.status == 200 && lost?.text.contains(#""Nodes":[]"#) == true)
+        expectEqual(lost?.status, 200)
+        expectEqual(lost?.text.contains(#""Nodes":[]"#), true)
     }
 }

@@ -82,7 +82,7 @@ struct StreamingHealthTests {
         let answer = try result(of: id, in: world, within: .seconds(60))
         expectEqual(answer.status, 503)
         expectEqual(answer.text, "keepalive ping failed to receive ACK within timeout")
-        expect((38.9...39.1).contains(answer.seconds), "\(answer.seconds)")
+        expect(answer.seconds, isIn: 38.9...39.1, "\(answer.seconds)")
     }
 
     @Test func watcher_getsTheChange_whenAShortPartitionEnds() throws {
@@ -92,7 +92,7 @@ struct StreamingHealthTests {
         try world.inject(.partition([["c1"]]), for: .seconds(3))
         try register("web-2", in: world)
         expect(world.isWaiting(id))
-        expect(try result(of: id, in: world, within: .seconds(6)).text.contains("web-2"))
+        try expect(result(of: id, in: world, within: .seconds(6)).text, contains: "web-2")
     }
 
     @Test func watcher_getsNoResponse_whileItsAgentIsFrozen() throws {
@@ -111,11 +111,12 @@ struct StreamingHealthTests {
         for _ in 0..<4 {
             let answer = try require(world.send("GET", path + "?index=999999", at: "c1"))
             expectEqual(answer.status, 503)
-            expect((9.6...16).contains(answer.seconds), "\(answer.seconds)")
+            expect(answer.seconds, isIn: 9.6...16, "\(answer.seconds)")
             errors.append(answer.text)
         }
         let refused = #"connection error: desc = "transport: Error while dialing: dial tcp "#
-        expect(errors[0].hasPrefix(refused) && errors[0].hasSuffix(#"connect: connection refused""#), errors[0])
+        expect(errors[0], hasPrefix: refused, errors[0])
+        expect(errors[0], hasSuffix: #"connect: connection refused""#, errors[0])
         world.advance(by: .seconds(60))
         let late = world.send("GET", path + "?index=999999", at: "c1", within: .seconds(200))
         expectEqual(late?.text, "resolver error: resolver produced no addresses")
@@ -128,7 +129,7 @@ struct StreamingHealthTests {
         world.advance(by: .seconds(38))
         let cached = try require(world.send("GET", path + "?cached", at: "c1", within: .zero))
         expectEqual(cached.header("X-Cache"), "HIT")
-        expect(cached.text.contains("web-1"))
+        expect(cached.text, contains: "web-1")
         expectEqual(world.send("GET", path + "?index=1", at: "c1", within: .zero)?.text, cached.text)
         // Other parameters have their own view.
         expectEqual(world.send("GET", path + "?cached&passing", at: "c1")?.status, 503)
@@ -141,7 +142,8 @@ struct StreamingHealthTests {
         world.advance(by: .seconds(19 * 60))
         expectEqual(world.send("GET", path + "?cached", at: "c1")?.header("X-Cache"), "HIT")
         world.advance(by: .seconds(20 * 60))
-        expect(world["c1"].streamConnections.streams.isEmpty && world.cluster.parked.isEmpty)
+        expect(world["c1"].streamConnections.streams.isEmpty)
+        expect(world.cluster.parked.isEmpty)
         expectEqual(world.send("GET", path + "?cached", at: "c1")?.header("X-Cache"), "MISS")
     }
 
@@ -174,7 +176,7 @@ struct StreamingHealthTests {
         let world = try TestWorld()
         let name = String(repeating: "a", count: 100_000)
         for number in 0..<100 { _ = world.send("GET", "\(path)?cached&tag=\(name)\(number)") }
-        expect(world.cluster.agents[0].views.count < 90)
+        expectLessThan(world.cluster.agents[0].views.count, 90)
     }
 
     // MARK: Tokens
@@ -190,7 +192,7 @@ struct StreamingHealthTests {
         let denied = try result(of: long, in: world, within: .seconds(14))
         expectEqual(denied.status, 403)
         expectEqual(denied.text, "ACL not found")
-        expect(denied.seconds > 8.5)
+        expectGreaterThan(denied.seconds, 8.5)
     }
 
     @Test(arguments: [("1.18.2", 200), ("1.19.0", 403)]) func deletedToken_endsAShortWait_dependingOnTheRelease(
@@ -213,7 +215,7 @@ struct StreamingHealthTests {
         world.advance(by: .seconds(5))
         world.undo(fault)
         let id = world.submit("GET", path + "?cached", at: "c1")
-        expect(try result(of: id, in: world, within: .seconds(1)).text.contains("web-1"))
+        try expect(result(of: id, in: world, within: .seconds(1)).text, contains: "web-1")
     }
 
     @Test func stream_isOpenedAgain_whenItsServerRestartedBehindACutLink() throws {
@@ -234,6 +236,6 @@ struct StreamingHealthTests {
             stream = world["c1"].streamConnections.streams.first
             expect(stream != nil)
         }
-        expect(stream == nil)
+        expectNil(stream)
     }
 }

@@ -33,14 +33,16 @@ struct RemoteExecTests {
         expectEqual(value("ack"), "")
         let id = try require(world.commands.first?.id)
         world.commandReported(id, .output(Array("up\n".utf8)))
-        expect(value("out/00000") == "up\n" && world.commands.last?.order == .goOn)
+        expectEqual(value("out/00000"), "up\n")
+        expectEqual(world.commands.last?.order, .goOn)
         // A silent command still runs.
         world.advance(by: .seconds(2))
-        expect(value("out/00001") == "" && value("out/00002") == nil)
+        expectEqual(value("out/00001"), "")
+        expectNil(value("out/00002"))
         world.commandReported(id, .exit(3))
         expectEqual(value("exit"), "3")
         world.advance(by: .seconds(4))
-        expect(value("out/00002") == nil)
+        expectNil(value("out/00002"))
         // The event is for the agents alone.
         expectEqual(world.text("GET", "/v1/event/list").text.filter { $0 != "\n" }, "[]")
     }
@@ -70,11 +72,13 @@ struct RemoteExecTests {
         exec(#"{"Command":"yes","Wait":2000000000}"#)
         world.world.cluster.crash(world.world.cluster.agents[0])
         world.advance(by: .seconds(10))
-        expect(world.commands.last?.order == .kill && world.commands.count == 2)
+        expectEqual(world.commands.last?.order, .kill)
+        expectEqual(world.commands.count, 2)
     }
 
     @Test(arguments: ["", "{", "[]"]) func brokenJobs_areLeftAlone(_ job: String) {
-        expect(exec(job).isEmpty && value("ack") == nil)
+        expect(exec(job).isEmpty)
+        expectNil(value("ack"))
     }
 
     @Test func nothingIsRun_unlessTheConfigurationAllowsIt() throws {

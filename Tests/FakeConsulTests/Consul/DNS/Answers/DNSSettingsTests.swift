@@ -21,8 +21,10 @@ struct DNSSettingsTests {
 
     @Test func domains_areInLowerCaseWithADot() throws {
         let settings = try settings(#"{"domain": "Test-Domain", "alt_domain": "alt.Example."}"#)
-        expect(settings.domain == "test-domain." && settings.alternateDomain == "alt.example.")
-        expect(settings.isOwn("web.service.test-domain.") && settings.isOwn("x.alt.example."))
+        expectEqual(settings.domain, "test-domain.")
+        expectEqual(settings.alternateDomain, "alt.example.")
+        expect(settings.isOwn("web.service.test-domain."))
+        expect(settings.isOwn("x.alt.example."))
         expect(!settings.isOwn("web.service.consul."))
         try expectEqual(self.settings("{}").alternateDomain, ".")
     }

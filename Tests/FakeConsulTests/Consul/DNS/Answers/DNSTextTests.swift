@@ -22,12 +22,17 @@ struct DNSTextTests {
     }
 
     @Test func name_endsWithADot() {
-        expect(DNSText.complete("a.b") == "a.b." && DNSText.complete("a.b.") == "a.b." && DNSText.complete("") == ".")
+        expectEqual(DNSText.complete("a.b"), "a.b.")
+        expectEqual(DNSText.complete("a.b."), "a.b.")
+        expectEqual(DNSText.complete(""), ".")
         expectEqual(DNSText.complete(#"a\."#), #"a\.."#)
     }
 
     @Test func fitNames_haveNoDotsAndNoUnderscores() {
-        expect(DNSText.isFit("node-1") && !DNSText.isFit("a.b") && !DNSText.isFit("a_b") && !DNSText.isFit("é"))
+        expect(DNSText.isFit("node-1"))
+        expect(!DNSText.isFit("a.b"))
+        expect(!DNSText.isFit("a_b"))
+        expect(!DNSText.isFit("é"))
     }
 
     @Test(arguments: [
@@ -39,5 +44,5 @@ struct DNSTextTests {
     }
 
     @Test(arguments: ["x.0.0.10.in-addr.arpa.", "0.10.in-addr.arpa.", "in-addr.arpa.", "1.2.ip6.arpa.", "a.consul."])
-    func otherNames_haveNoAddress(_ name: String) { expect(DNSReverse.address(of: name) == nil) }
+    func otherNames_haveNoAddress(_ name: String) { expectNil(DNSReverse.address(of: name)) }
 }

@@ -54,15 +54,16 @@ struct DNSTrimmingTests {
         var reply = services(100)
         try trimming(size: size, type: .srv).trim(&reply)
         let length = DNSEncoder.length(of: reply, compresses: true)
-        expect(length <= size - 8 && length > size - 200)
+        expectAtMost(length, size - 8)
+        expectGreaterThan(length, size - 200)
         expectEqual(reply.answers.count, reply.additionals.count)
     }
 
     @Test func tcp_holds64KiB() throws {
         var reply = services(5000)
         try trimming(#"{"dns_config": {"enable_truncate": true}}"#, isTCP: true, type: .srv).trim(&reply)
-        expect(reply.answers.count <= 1024)
-        expect(DNSEncoder.length(of: reply, compresses: true) <= 65523)
+        expectAtMost(reply.answers.count, 1024)
+        expectAtMost(DNSEncoder.length(of: reply, compresses: true), 65523)
         expect(reply.flags.contains(.truncated))
     }
 
@@ -72,7 +73,8 @@ struct DNSTrimmingTests {
             DNSRecord(DNSName("consul"), .ns, ttl: 0, .name(DNSName("a-rather-long-name-\($0).node.dc1.consul")))
         }
         try trimming().trim(&reply)
-        expect(reply.authorities.isEmpty && !reply.answers.isEmpty)
+        expect(reply.authorities.isEmpty)
+        expect(!reply.answers.isEmpty)
     }
 
     @Test func singleAnswer_isNeverRemoved() throws {

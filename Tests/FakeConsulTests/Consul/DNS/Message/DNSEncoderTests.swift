@@ -30,14 +30,14 @@ struct DNSEncoderTests {
 
     @Test func message_isNil_whenItCannotBeEncoded() {
         var message = DNSSamples.question(String(repeating: "x", count: 64) + ".consul")
-        expect(DNSEncoder.encode(message, compresses: true) == nil)
+        expectNil(DNSEncoder.encode(message, compresses: true))
         message = DNSSamples.question("a.consul")
         message.answers = [DNSRecord(DNSName("a"), .txt, ttl: 0, .texts([Array(repeating: 0x61, count: 256)]))]
-        expect(DNSEncoder.encode(message, compresses: true) == nil)
+        expectNil(DNSEncoder.encode(message, compresses: true))
         message.answers = (0..<300).map { _ in
             DNSRecord(DNSName("a"), .txt, ttl: 0, .texts([Array(repeating: 0x61, count: 255)]))
         }
-        expect(DNSEncoder.encode(message, compresses: true) == nil)
+        expectNil(DNSEncoder.encode(message, compresses: true))
     }
 
     @Test func namesFarBehind_areNotReferredTo() throws {

@@ -18,7 +18,7 @@ struct ACLEndpointTests {
         let secret = "2b778dd9-f5f1-6f29-b4b4-9a5fa948757a"
         let answer = world.text("PUT", "/v1/acl/bootstrap", #"{"BootstrapSecret":"\#(secret)"}"#)
         expectEqual(answer.status, 200)
-        expect(answer.text.contains(#""SecretID": "\#(secret)""#))
+        expect(answer.text, contains: #""SecretID": "\#(secret)""#)
     }
 
     @Test func bootstrap_refusesSecretsThatAreNone() throws {
@@ -37,7 +37,7 @@ struct ACLEndpointTests {
             ))
         agent.disk.carryOut(.write(.data, id: "acl-bootstrap-reset", Array("\(index)\n".utf8)))
         expectEqual(acl.ask("PUT", "/v1/acl/bootstrap").status, 200)
-        expect(agent.disk.file("acl-bootstrap-reset") == nil)
+        expectNil(agent.disk.file("acl-bootstrap-reset"))
         expectEqual(acl.ask("PUT", "/v1/acl/bootstrap").status, 403)
     }
 
@@ -48,7 +48,7 @@ struct ACLEndpointTests {
         expectEqual(acl.ask("GET", "/v1/acl/token/self", token: secret).status, 200)
         acl.world.advance(by: .seconds(62))
         expect(acl.ask("GET", "/v1/acl/token/self", token: secret) == (403, "token does not exist: ACL not found"))
-        expect(acl.world.world.cluster.agents[0].server?.store.acl.token(secret: secret) == nil)
+        expectNil(acl.world.world.cluster.agents[0].server?.store.acl.token(secret: secret))
     }
 
     @Test func secrets_areHidden_fromThoseWhoMayOnlyRead() {
@@ -62,8 +62,8 @@ struct ACLEndpointTests {
 
     @Test func tokens_areFound_byServiceName() {
         let body = #"{"Description":"w","ServiceIdentities":[{"ServiceName":"web","Datacenters":["dc2","dc1"]}]}"#
-        expect(acl.ask("PUT", "/v1/acl/token", body).text.contains(#""Datacenters": ["#))
-        expect(acl.ask("GET", "/v1/acl/tokens?servicename=WEB").text.contains(#""Description": "w""#))
+        expect(acl.ask("PUT", "/v1/acl/token", body).text, contains: #""Datacenters": ["#)
+        expect(acl.ask("GET", "/v1/acl/tokens?servicename=WEB").text, contains: #""Description": "w""#)
         expectEqual(acl.ask("GET", "/v1/acl/tokens?servicename=api").text, "[]")
         expect(
             acl.ask("GET", "/v1/acl/tokens?servicename=web&role=x") == (
@@ -125,8 +125,8 @@ struct ACLEndpointTests {
     @Test func replication_isOff_inThePrimaryDatacenter() {
         let answer = acl.ask("GET", "/v1/acl/replication", token: "")
         expectEqual(answer.status, 200)
-        expect(answer.text.contains(#""Enabled": false"#))
-        expect(answer.text.contains(#""LastSuccess": "0001-01-01T00:00:00Z""#))
+        expect(answer.text, contains: #""Enabled": false"#)
+        expect(answer.text, contains: #""LastSuccess": "0001-01-01T00:00:00Z""#)
     }
 
     @Test func authorize_answersEachQuestion() {

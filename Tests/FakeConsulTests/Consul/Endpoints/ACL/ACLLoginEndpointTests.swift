@@ -56,12 +56,12 @@ struct ACLLoginEndpointTests {
         expectEqual(bind("service", "nobody", #"value.user == "Bob""#).status, 200)
         let answer = login(claims(), meta: #"{"b":"2","a":"1"}"#)
         expectEqual(answer.status, 200, "\(answer.text)")
-        expect(answer.text.contains(#""ServiceName": "ann-red""#))
-        expect(answer.text.contains(#""NodeName": "n-ann""#))
+        expect(answer.text, contains: #""ServiceName": "ann-red""#)
+        expect(answer.text, contains: #""NodeName": "n-ann""#)
         expect(!answer.text.contains("nobody"))
-        expect(answer.text.contains(#"token created via login: {\"a\":\"1\",\"b\":\"2\"}"#))
-        expect(answer.text.contains(#""AuthMethod": "jwt""#))
-        expect(answer.text.contains(#""Local": true"#))
+        expect(answer.text, contains: #"token created via login: {\"a\":\"1\",\"b\":\"2\"}"#)
+        expect(answer.text, contains: #""AuthMethod": "jwt""#)
+        expect(answer.text, contains: #""Local": true"#)
     }
 
     @Test(arguments: [
@@ -71,7 +71,8 @@ struct ACLLoginEndpointTests {
         expectEqual(test.makeMethod(#","TokenNameFormat":"\#(format)""#).status, 200)
         expectEqual(test.bind("service", "web").status, 200)
         let name = try require(JSONValue.reading(Array(test.login(test.claims()).text.utf8))).text("Name")
-        expect(name.hasPrefix(start) && UInt64(name.dropFirst(start.count)) != nil, "\(name)")
+        expect(name, hasPrefix: start, "\(name)")
+        expect(UInt64(name.dropFirst(start.count)) != nil, "\(name)")
     }
 
     @Test func login_grantsPoliciesAndTemplates_inNewerReleases() throws {
@@ -81,8 +82,8 @@ struct ACLLoginEndpointTests {
         expectEqual(test.bind("policy", "${value.team}").status, 200)
         expectEqual(test.bind("templated-policy", "builtin/service", variable: "${value.user}").status, 200)
         let answer = test.login(test.claims())
-        expect(answer.text.contains(#""Name": "red""#), "\(answer.text)")
-        expect(answer.text.contains(#""name": "ann""#), "\(answer.text)")
+        expect(answer.text, contains: #""Name": "red""#, "\(answer.text)")
+        expect(answer.text, contains: #""name": "ann""#, "\(answer.text)")
     }
 
     @Test func login_isRefused_whereNoRuleTakesItIn() {

@@ -166,7 +166,7 @@ struct RemoteKeysTests {
             login(loginBody(issuer: "x")),
             #"error validating signature: oidc: id token issued by a different provider, expected "\#(Self.issuer)" got "x""#
         )
-        expect(login(loginBody(secondsLeft: -1)).hasPrefix("error validating signature: oidc: token is expired"))
+        expect(login(loginBody(secondsLeft: -1)), hasPrefix: "error validating signature: oidc: token is expired")
     }
 
     @Test func idToken_needsASupportedAlgorithm() {
@@ -186,7 +186,7 @@ struct RemoteKeysTests {
         let start = world.now
         let ids = (0..<3).map { _ in world.submit("POST", "/v1/acl/login", loginBody(), at: "c1") }
         world.change { $0.cluster.settleRequests(upTo: start + .seconds(600), includingDelays: true) }
-        expect(world.now - start < .seconds(1))
+        expectLessThan(world.now - start, .seconds(1))
         expectEqual(world.fetches.count, before + 1)
         let (agent, request) = try require(world.fetches.last)
         let result = try require(world.documents[request.url])

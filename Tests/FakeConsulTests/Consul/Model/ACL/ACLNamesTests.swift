@@ -14,7 +14,7 @@ struct ACLNamesTests {
     }
 
     @Test(arguments: ["a", "A-b_9", "team/app", "team/", String(repeating: "x", count: 128)])
-    func policyNames_mayHaveOneSlash(name: String) { expect(refusal(name) == nil) }
+    func policyNames_mayHaveOneSlash(name: String) { expectNil(refusal(name)) }
 
     @Test func policyNames_areRefused_inConsulsWords() {
         let tooLong = String(repeating: "x", count: 129)

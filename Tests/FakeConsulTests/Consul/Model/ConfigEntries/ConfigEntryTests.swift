@@ -138,7 +138,8 @@ struct ConfigEntryTests {
             try entry.normalize()
             entry.indexes = RaftIndexes(create: 3, modify: 5)
             let read = try ConfigEntry(binaryForm: entry.binaryForm)
-            expect(read.equalsIgnoringIndexes(as: entry) && read.indexes == entry.indexes)
+            expect(read.equalsIgnoringIndexes(as: entry))
+            expectEqual(read.indexes, entry.indexes)
         }
     }
 

@@ -22,7 +22,7 @@ struct EnvoyExtensionRuleTests {
     }
 
     @Test func lua_isChecked() throws {
-        try expect(refusal(of: "lua", #"{"Listener": "outbound", "Script": "x"}"#) == nil)
+        try expectNil(refusal(of: "lua", #"{"Listener": "outbound", "Script": "x"}"#))
         let gateway = #"{"Listener": "outbound", "Script": "x", "ProxyType": "api-gateway"}"#
         try expectEqual(refusal(of: "lua", gateway)?.contains(#"unexpected ProxyType "api-gateway""#), true)
         let number =
@@ -35,7 +35,7 @@ struct EnvoyExtensionRuleTests {
         func arguments(_ machine: String) -> String {
             #"{"Protocol": "http", "ListenerType": "inbound", "PluginConfig": {"VmConfig": \#(machine)}}"#
         }
-        try expect(refusal(of: "wasm", arguments(#"{"Code": {"Local": {"Filename": "f"}}}"#)) == nil)
+        try expectNil(refusal(of: "wasm", arguments(#"{"Code": {"Local": {"Filename": "f"}}}"#)))
         let uri = #"{"Service": {"Name": "s"}, "URI": "http://s/f", "Timeout": "y"}"#
         let remote = arguments(#"{"Runtime": "x", "Code": {"Remote": {"HttpURI": \#(uri), "SHA256": "0"}}}"#)
         let refusals =
@@ -46,7 +46,7 @@ struct EnvoyExtensionRuleTests {
 
     @Test func authorization_isChecked() throws {
         let local = #"{"Config": {"GrpcService": {"Target": {"URI": "localhost:9191"}}}}"#
-        try expect(refusal(of: "ext-authz", local) == nil)
+        try expectNil(refusal(of: "ext-authz", local))
         let far = #"{"Config": {"HttpService": {"Target": {"URI": "example.com:80"}}, "StatusOnError": 499}}"#
         let text = try refusal(of: "ext-authz", far)
         expectEqual(text?.contains(#"failed to validate Config.HttpService: 1 error occurred:"#), true)
@@ -58,7 +58,7 @@ struct EnvoyExtensionRuleTests {
         func patch(_ members: String) -> String { #"{"Patches": [{\#(members)}]}"# }
         let cluster = #""ResourceFilter": {"ResourceType": "cluster", "TrafficDirection": "outbound"}"#
         let sound = patch(cluster + #", "Op": "add", "Path": "/respect_dns_ttl", "Value": true"#)
-        try expect(refusal(of: "property-override", sound) == nil)
+        try expectNil(refusal(of: "property-override", sound))
         for (members, words) in [
             (#""Op": "add""#, "invalid Patches[0]: field ResourceFilter is required"),
             (cluster, "field Op is required"),
@@ -69,7 +69,7 @@ struct EnvoyExtensionRuleTests {
 
     @Test func versions_areConstraints() throws {
         let lua = #"{"Listener": "inbound", "Script": "x"}"#
-        try expect(refusal(of: "lua", lua, more: #", "EnvoyVersion": ">= 1.25.0, < 2""#) == nil)
+        try expectNil(refusal(of: "lua", lua, more: #", "EnvoyVersion": ">= 1.25.0, < 2""#))
         let refused = try refusal(of: "lua", lua, more: #", "ConsulVersion": "1.16,new""#)
         expectEqual(refused?.contains("invalid EnvoyExtensions[0].ConsulVersion: Malformed constraint: new"), true)
     }

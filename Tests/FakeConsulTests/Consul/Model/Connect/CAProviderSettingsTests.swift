@@ -15,7 +15,8 @@ struct CAProviderSettingsTests {
         expectEqual(settings.leafCertTTL, .seconds(72 * 3600))
         expectEqual(settings.rootCertTTL, .seconds(87600 * 3600))
         expectEqual(settings.csrMaxPerSecond, 50)
-        expect(settings.privateKeyType == "ec" && settings.privateKeyBits == 256)
+        expectEqual(settings.privateKeyType, "ec")
+        expectEqual(settings.privateKeyBits, 256)
     }
 
     @Test func values_areReadLeniently() throws {

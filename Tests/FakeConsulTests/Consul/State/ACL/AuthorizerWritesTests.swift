@@ -34,14 +34,14 @@ struct AuthorizerWritesTests {
         let rules = #"service "web" { policy = "write" }"#
         let service = NodeService(id: "web1", name: "web")
         let command = RegisterCommand(node: known, service: service)
-        try expect(refusal(rules) { (a) throws(ConsulError) in try a.vet(command, against: store.catalog) } == nil)
+        try expectNil(refusal(rules) { (a) throws(ConsulError) in try a.vet(command, against: store.catalog) })
         var moved = command
         moved.node.address = "10.0.0.2"
         try expectEqual(
             refusal(rules) { (a) throws(ConsulError) in try a.vet(moved, against: store.catalog) },
             lacks("node:write", "n1"))
         moved.skipNodeUpdate = true
-        try expect(refusal(rules) { (a) throws(ConsulError) in try a.vet(moved, against: store.catalog) } == nil)
+        try expectNil(refusal(rules) { (a) throws(ConsulError) in try a.vet(moved, against: store.catalog) })
     }
 
     @Test func service_underAnothersID_isDeniedWithoutAWordMore() throws {
@@ -80,11 +80,11 @@ struct AuthorizerWritesTests {
             refusal("") { (a) throws(ConsulError) in try a.vet(check, against: store.catalog) },
             "Unknown check ID 'none'")
         let rules = #"node "n1" { policy = "write" }"#
-        try expect(refusal(rules) { (a) throws(ConsulError) in try a.vet(service, against: store.catalog) } == nil)
+        try expectNil(refusal(rules) { (a) throws(ConsulError) in try a.vet(service, against: store.catalog) })
     }
 
     @Test func consulService_needsNoPermissionOfItsOwn() throws {
         let service = NodeService(id: "consul", name: "consul")
-        try expect(refusal("") { (a) throws(ConsulError) in try a.vet(service) } == nil)
+        try expectNil(refusal("") { (a) throws(ConsulError) in try a.vet(service) })
     }
 }

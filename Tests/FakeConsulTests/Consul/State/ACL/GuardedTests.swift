@@ -27,12 +27,14 @@ struct GuardedTests {
         expectEqual(some.elements.map(\.name), ["a"])
         expect(some.hidesSome)
         let all = try Self.bearer(#"node_prefix "" { policy = "read" }"#).visible(nodes)
-        expect(all.elements.count == 2 && !all.hidesSome)
+        expectEqual(all.elements.count, 2)
+        expect(!all.hidesSome)
     }
 
     @Test func unrestricted_seesAll() {
         let seen = Authorizer.unrestricted.visible([Session(id: "s", node: "n", nodeChecks: [], checks: [])])
-        expect(seen.elements.count == 1 && !seen.hidesSome)
+        expectEqual(seen.elements.count, 1)
+        expect(!seen.hidesSome)
     }
 
     @Test func transactionItem_ofACheck_countsByItsServiceAlone() throws {

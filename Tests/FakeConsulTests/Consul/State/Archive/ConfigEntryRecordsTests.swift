@@ -22,7 +22,8 @@ struct ConfigEntryRecordsTests {
         writer.value(entry.record)
         var reader = MessagePackReader(writer.bytes)
         let back = try ConfigEntry(record: try reader.value())
-        expect(back.kind == kind && back.body == entry.body)
+        expectEqual(back.kind, kind)
+        expectEqual(back.body, entry.body)
         expectEqual(Self.bytes(back), Self.bytes(entry))
     }
 
@@ -41,14 +42,17 @@ struct ConfigEntryRecordsTests {
         try expectEqual(reader.value(), .text(kind.rawValue))
         let request = try reader.value()
         expect(reader.isAtEnd)
-        expect(request["Op"] == .text("") && request["Datacenter"] == .text("") && request["Token"] == .text(""))
+        expectEqual(request["Op"], .text(""))
+        expectEqual(request["Datacenter"], .text(""))
+        expectEqual(request["Token"], .text(""))
         var entry = try require(request["Entry"])
         if case .bytes(let inner) = entry {
             expectEqual(kind, .proxyDefaults)
             var reader = MessagePackReader(inner)
             entry = try reader.value()
         }
-        expect(entry["ModifyIndex"] == .uint(70_000) && entry["CreateIndex"] == .uint(3))
+        expectEqual(entry["ModifyIndex"], .uint(70_000))
+        expectEqual(entry["CreateIndex"], .uint(3))
         expectEqual(entry["Hash"], .uint(.max - 1))
         guard case .map(let members) = entry else {
             Issue.record("no struct")

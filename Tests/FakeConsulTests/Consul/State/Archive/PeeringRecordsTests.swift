@@ -100,11 +100,14 @@ struct PeeringRecordsTests {
         records.index("peering", 400)
         records.index("peering-trust-bundles", 8)
         let state = try StateSnapshot(records: records.bytes, index: 9, at: Instant(nanoseconds: 0))
-        expect(state.peerings.all == [other] && state.peerings.index == 400)
+        expectEqual(state.peerings.all, [other])
+        expectEqual(state.peerings.index, 400)
         expectEqual(state.peerings.secrets.map(\.activeStream), ["a"])
-        expect(state.peerings.trustBundles.all.count == 1 && state.peerings.trustBundles.index == 8)
+        expectEqual(state.peerings.trustBundles.all.count, 1)
+        expectEqual(state.peerings.trustBundles.index, 8)
         let (again, before, after) = try Samples.again(state)
-        expect(before == after && again.peerings.trustBundles.all == state.peerings.trustBundles.all)
+        expectEqual(before, after)
+        expectEqual(again.peerings.trustBundles.all, state.peerings.trustBundles.all)
     }
 
     /// What a peer has exported is not the cluster's own. Addresses of its services are passed over.
@@ -115,8 +118,10 @@ struct PeeringRecordsTests {
         let service = MessagePack.record(["Peer": .text("other"), "ServiceName": .record(["Name": .text("s")])])
         records.add(.virtualIP, .record(["IP": .bytes([0, 0, 0, 9]), "Service": service]))
         let state = try StateSnapshot(records: records.bytes, index: 9, at: Instant(nanoseconds: 0))
-        expect(state.catalog.node(named: "far") == nil && state.catalog.virtualIPs.names.isEmpty)
+        expectNil(state.catalog.node(named: "far"))
+        expect(state.catalog.virtualIPs.names.isEmpty)
         expectEqual(state.imported["other"]?.node(named: "far")?.value.peerName, "other")
-        expect(state.imported["other"]?.indexes.nodes == 7 && state.imported["OTHER"] != nil)
+        expectEqual(state.imported["other"]?.indexes.nodes, 7)
+        expect(state.imported["OTHER"] != nil)
     }
 }

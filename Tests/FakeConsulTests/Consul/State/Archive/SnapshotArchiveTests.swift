@@ -33,7 +33,9 @@ struct SnapshotArchiveTests {
     @Test func archive_isReadBack() throws {
         let back = try SnapshotArchive.read(archive.bytes(modified: 1_700_000_000))
         expectEqual(back.state, archive.state)
-        expect(back.metadata.index == 17 && back.metadata.term == 2 && back.metadata.size == 5)
+        expectEqual(back.metadata.index, 17)
+        expectEqual(back.metadata.term, 2)
+        expectEqual(back.metadata.size, 5)
     }
 
     @Test func metadata_isAsRaftWritesIt() {
@@ -73,7 +75,8 @@ struct SnapshotArchiveTests {
     /// As Consul does, which reads no further than the empty blocks that end an archive.
     @Test func archiveBomb_isRefused_withoutBeingExpanded() {
         let zeros = GzipTests.compressedZeros
-        expect(refusal(Array(repeatElement(zeros, count: 20_000).joined())).hasSuffix("file missing for \"meta.json\""))
+        expect(
+            refusal(Array(repeatElement(zeros, count: 20_000).joined())), hasSuffix: "file missing for \"meta.json\"")
         var tar = TarWriter()
         tar.add(name: "state.bin", content: [], modified: 0)
         var header = Array(tar.bytes.prefix(512))
@@ -81,7 +84,7 @@ struct SnapshotArchiveTests {
         header.replaceSubrange(124..<136, with: Array("777777777777".utf8))
         let sum = String(TarReader.checksum(header), radix: 8)
         header.replaceSubrange(148..<156, with: Array((String(repeating: "0", count: 7 - sum.count) + sum).utf8) + [0])
-        expect(refusal(Gzip.store(header)).contains("decompressed data exceeds"))
+        expect(refusal(Gzip.store(header)), contains: "decompressed data exceeds")
     }
 
     @Test func whatFollowsTheEnd_isRefused() throws {

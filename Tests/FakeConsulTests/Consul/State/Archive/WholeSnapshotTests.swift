@@ -24,7 +24,8 @@ struct WholeSnapshotTests {
         let sums = files.prefix(2).map { "\(Hex.encode(SHA256.hash($0.content)))  \($0.name)\n" }
         expectEqual(String(decoding: files[2].content, as: UTF8.self), sums.joined())
         let meta = try JSONParser.parse(files[0].content)
-        expect(meta["Version"]?.integer == 1 && meta["Size"]?.integer == files[1].content.count)
+        expectEqual(meta["Version"]?.integer, 1)
+        expectEqual(meta["Size"]?.integer, files[1].content.count)
         expectEqual(meta["Index"]?.integer, Int(every.store.appliedIndex))
         expectEqual(meta["Configuration"]?["Servers"]?.elements.count, 1)
         var records = try StateRecordReader(files[1].content)
@@ -65,9 +66,10 @@ struct WholeSnapshotTests {
         let areSame = after.records == before.records
         expect(areSame)
         expectEqual(after.appliedIndex, before.appliedIndex)
-        expect(!before.catalog.mesh.gatewayServices.all.isEmpty && !before.peerings.secrets.isEmpty)
+        expect(!before.catalog.mesh.gatewayServices.all.isEmpty)
+        expect(!before.peerings.secrets.isEmpty)
         expectEqual(after.imported["other"]?.service("shop-1", onNode: "far")?.value.service.peerName, "other")
-        expect(after.catalog.node(named: "far") == nil)
+        expectNil(after.catalog.node(named: "far"))
     }
 
     static func tables(of state: StateSnapshot) -> [(name: String, bytes: [UInt8])] {

@@ -36,14 +36,16 @@ struct ConfigEntryTableTests {
             try entry(#"{"Kind":"service-splitter","Name":"b","Splits":[{"Weight":100,"Service":"d"}]}"#), index: 6)
         expectEqual(table.linking(to: "c").map(\.name), ["Z"])
         table.remove(ConfigEntryTable.key(.serviceResolver, "Z"), index: 7)
-        expect(table.linking(to: "c").isEmpty && table.index == 7)
+        expect(table.linking(to: "c").isEmpty)
+        expectEqual(table.index, 7)
     }
 
     @Test func binaryForm_readsBackAsWritten() throws {
         var table = try table()
         table.remove(ConfigEntryTable.key(.serviceResolver, "a"), index: 9)
         let read = try ConfigEntryTable(binaryForm: table.binaryForm)
-        expect(read.index == 9 && read.all.map(\.name) == ["Z", "b"])
+        expectEqual(read.index, 9)
+        expectEqual(read.all.map(\.name), ["Z", "b"])
         expectEqual(read.linking(to: "c").map(\.name), ["Z", "b"])
     }
 }

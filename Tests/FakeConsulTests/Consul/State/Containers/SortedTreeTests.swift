@@ -72,7 +72,8 @@ struct SortedTreeTests {
             inOrder.insert(Stamp(stamp: number), for: key(number))
             inDisorder.insert(Stamp(stamp: number), for: key(number &* 1_009 % 6_007))
         }
-        expect(inOrder.count == 6_000 && inDisorder.count == 6_000)
+        expectEqual(inOrder.count, 6_000)
+        expectEqual(inDisorder.count, 6_000)
         expectEqual(inOrder[key(2_345)]?.stamp, 2_345)
         expectEqual(inOrder.map(\.value.stamp), Array(1...count))
         let keys = inDisorder.map(\.key)
@@ -80,7 +81,8 @@ struct SortedTreeTests {
         expectEqual(inOrder.removeAll(withPrefix: "key/001").count, 1_000)
         expectEqual(inOrder.count, 5_000)
         for number in 1...count { inDisorder.remove(key(number &* 1_009 % 6_007)) }
-        expect(inDisorder.isEmpty && inDisorder.maxStamp(withPrefix: .empty) == 0)
+        expect(inDisorder.isEmpty)
+        expectEqual(inDisorder.maxStamp(withPrefix: .empty), 0)
     }
 
     private func key(_ number: UInt64) -> KVKey {
@@ -95,7 +97,8 @@ struct SortedTreeTests {
         tree.removeAll(withPrefix: "key/0005")
         tree.insert(Stamp(stamp: 5_000), for: key(1))
         expectEqual(copy.map(\.value.stamp), Array(1...1_000))
-        expect(tree.count == 900 && tree.maxStamp(withPrefix: .empty) == 5_000)
+        expectEqual(tree.count, 900)
+        expectEqual(tree.maxStamp(withPrefix: .empty), 5_000)
     }
 
     @Test func iteration_startsAtItsBound() {

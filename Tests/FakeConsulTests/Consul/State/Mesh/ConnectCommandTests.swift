@@ -69,6 +69,7 @@ struct ConnectCommandTests {
         expectEqual(before, after)
         expectEqual(snapshot.connect.roots, test.store.connect.roots)
         expectEqual(snapshot.connect.providerState("p")?.createIndex, 8)
-        expect(snapshot.connect.lastSerial == 4 && snapshot.connect.leafIndex == 8)
+        expectEqual(snapshot.connect.lastSerial, 4)
+        expectEqual(snapshot.connect.leafIndex, 8)
     }
 }

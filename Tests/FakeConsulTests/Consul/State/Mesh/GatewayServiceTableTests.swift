@@ -11,8 +11,10 @@ struct GatewayServiceTableTests {
         for port in [8080, 80, 443] { table.insert(.sample(port: port), index: 1) }
         expectEqual(table.services(of: "GW").map(\.port), [80, 443, 8080])
         table.remove(GatewayService.sample(port: 443).key, index: 9)
-        expect(table.gateways(of: "Web").map(\.port) == [80, 8080] && table.index == 9)
-        expect(table["gw", "web", 80] != nil && table["gw", "web", 443] == nil)
+        expectEqual(table.gateways(of: "Web").map(\.port), [80, 8080])
+        expectEqual(table.index, 9)
+        expect(table["gw", "web", 80] != nil)
+        expectNil(table["gw", "web", 443])
     }
 
     @Test func addresses_loseTheDotsAtTheirEnds() {

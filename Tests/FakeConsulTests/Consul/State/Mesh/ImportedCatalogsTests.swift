@@ -33,9 +33,12 @@ struct ImportedCatalogsTests {
             store.checkServiceNodes("web", ofPeer: "dc2", watch: &watch),
             store.checkServiceNodes("WEB", ofPeer: "DC3", watch: &watch)
         )
-        expect(two.index == 1 && two.value.first?.isPassing == true)
-        expect(three.index == 3 && three.value.first?.isPassing == false)
-        expect(store.catalog.nodes.count == 0 && store.checkServiceNodes("web", watch: &watch).value.isEmpty)
+        expectEqual(two.index, 1)
+        expectEqual(two.value.first?.isPassing, true)
+        expectEqual(three.index, 3)
+        expectEqual(three.value.first?.isPassing, false)
+        expectEqual(store.catalog.nodes.count, 0)
+        expect(store.checkServiceNodes("web", watch: &watch).value.isEmpty)
         expect(watch.keys.contains(.table(.imported)))
         expectEqual(store.takeTouched(), [.table(.imported), .table(.imported), .table(.imported)])
     }
@@ -55,7 +58,8 @@ struct ImportedCatalogsTests {
         expectEqual(store.checkServiceNodes("web", ofPeer: "dc2", watch: &watch).index, 3)
         expectEqual(store.imported["dc2"]?.checks.count, 1)
         try apply(.peering(.removeImports(peer: "dc2")), index: 4)
-        expect(store.imported["dc2"]?.nodes.count == 0 && store.imported["dc2"]?.checks.count == 0)
+        expectEqual(store.imported["dc2"]?.nodes.count, 0)
+        expectEqual(store.imported["dc2"]?.checks.count, 0)
         expectEqual(store.checkServiceNodes("api", ofPeer: "dc2", watch: &watch).index, 4)
     }
 
@@ -66,7 +70,9 @@ struct ImportedCatalogsTests {
         var watch = WatchSet(isRecording: false)
         let found = other.checkServiceNodes("web", ofPeer: "dc2", watch: &watch)
         let instance = try require(found.value.first)
-        expect(found.index == 1 && instance.node.value.peerName == "dc2" && instance.service.peerName == "dc2")
+        expectEqual(found.index, 1)
+        expectEqual(instance.node.value.peerName, "dc2")
+        expectEqual(instance.service.peerName, "dc2")
         expectEqual(instance.checks.first?.value.peerName, "dc2")
     }
 

@@ -10,7 +10,8 @@ struct MeshTopologyTests {
         var topology = MeshTopology()
         topology.link("web", to: ["db", "cache"], by: "a", index: 3)
         expectEqual(topology.upstreams(of: "WEB").map(\.upstream), ["cache", "db"])
-        expect(topology.downstreams(of: "db").map(\.downstream) == ["web"] && topology.index == 3)
+        expectEqual(topology.downstreams(of: "db").map(\.downstream), ["web"])
+        expectEqual(topology.index, 3)
     }
 
     @Test func link_ofAnotherSidecar_replacesTheFirst_asInConsul() {
@@ -18,9 +19,12 @@ struct MeshTopologyTests {
         topology.link("web", to: ["db"], by: "a", index: 3)
         topology.link("web", to: ["db"], by: "b", index: 4)
         topology.removeReference("a", of: "web", index: 5)
-        expect(topology.upstreams(of: "web").count == 1 && topology.index == 4)
+        expectEqual(topology.upstreams(of: "web").count, 1)
+        expectEqual(topology.index, 4)
         topology.removeReference("b", of: "web", index: 6)
-        expect(topology.upstreams(of: "web").isEmpty && topology.downstreams(of: "db").isEmpty && topology.index == 6)
+        expect(topology.upstreams(of: "web").isEmpty)
+        expect(topology.downstreams(of: "db").isEmpty)
+        expectEqual(topology.index, 6)
     }
 
     @Test func tables_surviveTheirBinaryForm() throws {
@@ -29,9 +33,11 @@ struct MeshTopologyTests {
         tables.manualVIPs.set(["10.0.0.1"], of: "web")
         tables.gatewayServices.insert(.sample(port: 80), index: 7)
         let read = try MeshTables(binaryForm: tables.binaryForm)
-        expect(read.topology.upstreams(of: "web").map(\.upstream) == ["db"] && read.topology.index == 3)
+        expectEqual(read.topology.upstreams(of: "web").map(\.upstream), ["db"])
+        expectEqual(read.topology.index, 3)
         expectEqual(read.manualVIPs.owner(of: "10.0.0.1"), "web")
-        expect(read.gatewayServices.gateways(of: "web").map(\.port) == [80] && read.gatewayServices.index == 7)
+        expectEqual(read.gatewayServices.gateways(of: "web").map(\.port), [80])
+        expectEqual(read.gatewayServices.index, 7)
     }
 
     @Test func registrations_makeAndDropLinks() throws {

@@ -24,16 +24,17 @@ struct PeeringCommandTests {
     }
 
     @Test func newPeering_isPending() {
-        expect(refusal(.write(Peering(id: "id", name: "other"), generated("s")), at: 2) == nil)
+        expectNil(refusal(.write(Peering(id: "id", name: "other"), generated("s")), at: 2))
         let peering = test.store.peerings["OTHER"]
         expectEqual(peering?.state, .pending)
-        expect(peering?.createIndex == 2 && peering?.modifyIndex == 2)
+        expectEqual(peering?.createIndex, 2)
+        expectEqual(peering?.modifyIndex, 2)
         expectEqual(test.store.peerings.secrets(of: "id")?.establishment, "s")
         expect(test.store.peerings.isTaken("s"))
     }
 
     @Test func peeringSecrets_areExchangedOnce() {
-        expect(refusal(.write(Peering(id: "id", name: "other"), generated("s")), at: 2) == nil)
+        expectNil(refusal(.write(Peering(id: "id", name: "other"), generated("s")), at: 2))
         func change(
             _ kind: PeeringSecretsChange.Kind, establishment: String = "", pending: String = "", active: String = ""
         ) -> PeeringCommand {
@@ -44,14 +45,14 @@ struct PeeringCommandTests {
         expectEqual(
             refusal(change(.exchange, establishment: "x", pending: "p"), at: 3),
             "failed to write peering secret: invalid establishment secret")
-        expect(refusal(change(.exchange, establishment: "s", pending: "p"), at: 4) == nil)
+        expectNil(refusal(change(.exchange, establishment: "s", pending: "p"), at: 4))
         expectEqual(
             refusal(change(.exchange, establishment: "s", pending: "q"), at: 5),
             "failed to write peering secret: invalid establishment secret: peering was already established")
         expectEqual(
             refusal(change(.promotePending, active: "q"), at: 6),
             "failed to write peering secret: invalid pending stream secret")
-        expect(refusal(change(.promotePending, active: "p"), at: 7) == nil)
+        expectNil(refusal(change(.promotePending, active: "p"), at: 7))
         expectEqual(test.store.peerings.secrets(of: "id"), PeeringSecrets(peerID: "id", activeStream: "p"))
         expectEqual(
             refusal(change(.establish, active: "p"), at: 8),
@@ -59,7 +60,7 @@ struct PeeringCommandTests {
     }
 
     @Test func write_isRefused_whenItChangesAnotherPeering() {
-        expect(refusal(.write(dialing, nil), at: 2) == nil)
+        expectNil(refusal(.write(dialing, nil), at: 2))
         expectEqual(
             refusal(.write(Peering(id: "id", name: "other"), nil), at: 3),
             "Cannot switch peering dialing mode from true to false")
@@ -74,21 +75,22 @@ struct PeeringCommandTests {
     }
 
     @Test func markedPeering_losesItsSecrets_andIsWrittenNoMore() {
-        expect(refusal(.write(dialing, nil), at: 2) == nil)
+        expectNil(refusal(.write(dialing, nil), at: 2))
         let secret = PeeringSecretsChange(kind: .establish, secrets: PeeringSecrets(peerID: "id", activeStream: "a"))
-        expect(refusal(.writeSecrets(secret), at: 3) == nil)
+        expectNil(refusal(.writeSecrets(secret), at: 3))
         var marked = dialing
         marked.state = .deleting
         marked.deletedAt = Instant(nanoseconds: 1)
-        expect(refusal(.write(marked, nil), at: 4) == nil)
-        expect(test.store.peerings.secrets(of: "id") == nil)
+        expectNil(refusal(.write(marked, nil), at: 4))
+        expectNil(test.store.peerings.secrets(of: "id"))
         expectEqual(refusal(.write(dialing, nil), at: 5), "cannot write to peering that is marked for deletion")
-        expect(refusal(.delete(name: "other"), at: 6) == nil)
-        expect(test.store.peerings.all.isEmpty && test.store.peerings.index == 6)
+        expectNil(refusal(.delete(name: "other"), at: 6))
+        expect(test.store.peerings.all.isEmpty)
+        expectEqual(test.store.peerings.index, 6)
     }
 
     @Test func snapshot_keepsPeerings() throws {
-        expect(refusal(.write(dialing, nil), at: 2) == nil)
+        expectNil(refusal(.write(dialing, nil), at: 2))
         let (snapshot, before, after) = try Samples.again(test.store.snapshot)
         expectEqual(before, after)
         expectEqual(snapshot.peerings.all, test.store.peerings.all)

@@ -21,7 +21,8 @@ import Testing
         for id: UInt16 in 1...50 {
             try client.send(Self.packet("consul.service.consul", id: id))
             let reply = try DNSDecoder.decode(try require(client.receive()))
-            expect(reply.id == id && reply.answers.map(\.text) == ["consul.service.consul. 0 A 127.0.0.1"])
+            expectEqual(reply.id, id)
+            expectEqual(reply.answers.map(\.text), ["consul.service.consul. 0 A 127.0.0.1"])
         }
         await consul.stop()
     }
@@ -35,10 +36,11 @@ import Testing
         try client.send(Array(bytes[5...]))
         for id: UInt16 in 1...20 {
             let reply = try DNSDecoder.decode(try require(client.receiveMessage()))
-            expect(reply.id == id && reply.answers.count == 1)
+            expectEqual(reply.id, id)
+            expectEqual(reply.answers.count, 1)
         }
         client.endOutput()
-        expect(client.receive() == nil)
+        expectNil(client.receive())
         await consul.stop()
     }
 
@@ -60,7 +62,7 @@ import Testing
         let crash = try await consul.inject(.crash(.named("s2")))
         let client = try DNSTestClient(port: ports[1])
         try? client.send(Self.packet("consul", .soa))
-        expect(client.receive(waiting: 300) == nil)
+        expectNil(client.receive(waiting: 300))
         await crash.undo()
         let again = try DNSTestClient(port: ports[1])
         try again.send(Self.packet("consul", .soa))
@@ -70,7 +72,7 @@ import Testing
 
     @Test func noPort_whereTheConfigurationSaysSo() async throws {
         let consul = try await Self.start("ports { dns = -1 }")
-        expect(consul.first.dnsAddress == nil)
+        expectNil(consul.first.dnsAddress)
         await consul.stop()
     }
 

@@ -20,8 +20,9 @@ import Testing
 
     @Test func fetch_hasLimits() throws {
         expectEqual(try fetch("/huge").bodyError, "http: response body too large")
-        expect(try fetch("/loop").requestError?.hasSuffix("stopped after 10 redirects") == true)
-        expect(try fetch("/silent", timeout: .milliseconds(100)).requestError?.hasSuffix("deadline exceeded") == true)
+        try expectEqual(fetch("/loop").requestError?.hasSuffix("stopped after 10 redirects"), true)
+        try expectEqual(
+            fetch("/silent", timeout: .milliseconds(100)).requestError?.hasSuffix("deadline exceeded"), true)
     }
 
     @Test func closedPort_givesGosError() throws {
@@ -36,6 +37,6 @@ import Testing
             return bench.fetch(FetchRequest(url: "https://127.0.0.1:\(bench.port)/status/200", caCertificates: ca))
         }
         expectEqual(try fetch(String(contentsOfFile: settings.caFile, encoding: .utf8)).status, "200 OK")
-        expect(try fetch("").requestError?.hasSuffix("x509: certificate signed by unknown authority") == true)
+        try expectEqual(fetch("").requestError?.hasSuffix("x509: certificate signed by unknown authority"), true)
     }
 }

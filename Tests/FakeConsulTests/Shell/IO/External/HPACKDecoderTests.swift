@@ -11,7 +11,7 @@ struct HPACKDecoderTests {
         let huffman = HPACKHuffman()
         let encoded: [UInt8] = [0xf1, 0xe3, 0xc2, 0xe5, 0xf2, 0x3a, 0x6b, 0xa0, 0xab, 0x90, 0xf4, 0xff]
         expectEqual(huffman.decode(encoded[...]), Array("www.example.com".utf8))
-        expect(huffman.decode([0xff, 0xff, 0xff, 0xff]) == nil)
+        expectNil(huffman.decode([0xff, 0xff, 0xff, 0xff]))
         expectEqual(huffman.decode([]), [])
     }
 
@@ -20,7 +20,8 @@ struct HPACKDecoderTests {
         // custom-key: custom-header, to be remembered (C.2.1), and then by its place.
         let literal: [UInt8] = [0x40, 0x0a] + Array("custom-key".utf8) + [0x0d] + Array("custom-header".utf8)
         let first = try decoder.decode(literal)
-        expect(first.map(\.name) == ["custom-key"] && first.map(\.value) == ["custom-header"])
+        expectEqual(first.map(\.name), ["custom-key"])
+        expectEqual(first.map(\.value), ["custom-header"])
         let second = try decoder.decode([0x82, 0xbe])
         expectEqual(second.map(\.value), ["", "custom-header"])
     }

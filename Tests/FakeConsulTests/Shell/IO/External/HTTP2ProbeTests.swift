@@ -71,7 +71,8 @@ private final class FrameServer: ReadinessHandler {
     @Test func ping_isCritical_whenTheServerSpeaksHTTP1() throws {
         let bench = try ProbeBench()
         let result = bench.result(of: ProbeRequest(kind: .h2Ping(address: "127.0.0.1:\(bench.port)")))
-        expect(result?.status == .critical && result?.output.hasPrefix("HTTP2 ping failed: ") == true)
+        expectEqual(result?.status, .critical)
+        expectEqual(result?.output.hasPrefix("HTTP2 ping failed: "), true)
     }
 
     @Test func grpc_passes_whenServing() throws {

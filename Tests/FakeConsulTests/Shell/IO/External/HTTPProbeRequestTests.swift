@@ -17,8 +17,9 @@ struct HTTPProbeRequestTests {
 
     @Test func bytes_areGos() throws {
         let text = String(decoding: try request("http://u:p@web:81/x?y").bytes, as: UTF8.self)
-        expect(text.hasPrefix("POST /x?y HTTP/1.1\r\nHost: web:81\r\nUser-Agent: Consul Health Check\r\n"))
-        expect(text.contains("\r\nAuthorization: Basic dTpw\r\n") && text.hasSuffix("\r\n\r\nb"))
+        expect(text, hasPrefix: "POST /x?y HTTP/1.1\r\nHost: web:81\r\nUser-Agent: Consul Health Check\r\n")
+        expect(text, contains: "\r\nAuthorization: Basic dTpw\r\n")
+        expect(text, hasSuffix: "\r\n\r\nb")
     }
 
     @Test func headers_cannotForgeARequest() throws {
@@ -30,11 +31,14 @@ struct HTTPProbeRequestTests {
 
     @Test func redirect_changesTheMethod_orKeepsIt() throws {
         let found = try require(redirected(request("http://web/a"), 302, to: "/b"))
-        expect(found.method == "GET" && found.body == [] && found.url.text == "http://web/b")
+        expectEqual(found.method, "GET")
+        expectEqual(found.body, [])
+        expectEqual(found.url.text, "http://web/b")
         let temporary = try require(redirected(request("http://web/a"), 307, to: "/b"))
-        expect(temporary.method == "POST" && temporary.body == Array("b".utf8))
-        try expect(redirected(request("http://web/a"), 304, to: "/b") == nil)
-        try expect(redirected(request("http://web/a"), 302, to: "") == nil)
+        expectEqual(temporary.method, "POST")
+        expectEqual(temporary.body, Array("b".utf8))
+        try expectNil(redirected(request("http://web/a"), 304, to: "/b"))
+        try expectNil(redirected(request("http://web/a"), 302, to: ""))
     }
 
     @Test func secrets_stayWithTheirHost() throws {

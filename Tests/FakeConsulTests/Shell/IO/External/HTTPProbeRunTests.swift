@@ -30,8 +30,11 @@ import Testing
                 ]
             })
         let request = try require(bench.asked.first)
-        expect(request.method == .put && request.rawQuery == "x=1" && request.body == Array("hello".utf8))
-        expect(request.headers[.host] == "web" && request.headers.all(HTTPHeader("X-Two")) == ["b", "c"])
+        expectEqual(request.method, .put)
+        expectEqual(request.rawQuery, "x=1")
+        expectEqual(request.body, Array("hello".utf8))
+        expectEqual(request.headers[.host], "web")
+        expectEqual(request.headers.all(HTTPHeader("X-Two")), ["b", "c"])
         expectEqual(request.headers[.userAgent], "Consul Health Check")
         expectEqual(request.headers[.accept], "text/plain, text/*, */*")
         expectEqual(request.headers[.connection], "close")
@@ -41,7 +44,8 @@ import Testing
     @Test(arguments: [0, 9]) func compressedBody_isReadAsFarAsItCame(missingBytes: Int) throws {
         let bench = try ProbeBench()
         let result = try require(bench.result(of: bench.http("/gzip/\(missingBytes)")))
-        expect(result.status == .passing && result.output.hasSuffix(": 200 OK Output: hello"), result.output)
+        expectEqual(result.status, .passing, result.output)
+        expect(result.output, hasSuffix: ": 200 OK Output: hello", result.output)
         // Go leaves compression to a check that asks for it itself.
         let own = try ProbeBench()
         let raw = own.result(
@@ -52,17 +56,18 @@ import Testing
     @Test func output_isTheEndOfALargeBody() throws {
         let bench = try ProbeBench()
         let result = try require(bench.result(of: bench.http("/large")))
-        expect(result.output.hasSuffix(" Output: " + String(repeating: "x", count: 4093) + "end"))
+        expect(result.output, hasSuffix: " Output: " + String(repeating: "x", count: 4093) + "end")
     }
 
     @Test func redirect_isFollowed_unlessDisabled() throws {
         let bench = try ProbeBench()
         let followed = try require(bench.result(of: bench.http("/to/status/429")))
         expectEqual(followed.status, .warning)
-        expect(followed.output.contains("/to/status/429: 429 Too Many Requests Output: status 429"))
+        expect(followed.output, contains: "/to/status/429: 429 Too Many Requests Output: status 429")
         let other = try ProbeBench()
         let kept = try require(other.result(of: other.http("/to/status/200") { $0.disablesRedirects = true }))
-        expect(kept.status == .critical && kept.output.contains(": 302 Found Output: "))
+        expectEqual(kept.status, .critical)
+        expect(kept.output, contains: ": 302 Found Output: ")
     }
 
     @Test func redirects_end_atTheTenth() throws {
@@ -88,7 +93,8 @@ import Testing
         var request = bench.http("/stream")
         request.timeout = .milliseconds(20)
         let result = try require(bench.result(of: request))
-        expect(result.status == .passing && result.output.hasSuffix(": 200 OK Output: begun"))
+        expectEqual(result.status, .passing)
+        expect(result.output, hasSuffix: ": 200 OK Output: begun")
     }
 
     @Test func closedConnection_isCritical() throws {

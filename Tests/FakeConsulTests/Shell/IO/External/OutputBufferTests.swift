@@ -11,7 +11,8 @@ struct OutputBufferTests {
             var buffer = OutputBuffer(capacity: 10)
             let text = Array(0..<100).map { UInt8(0x20 + $0 % 64) }
             for start in stride(from: 0, to: 100, by: size) { buffer.append(text[start..<min(100, start + size)]) }
-            expect(buffer.total == 100 && Array(buffer.text.utf8) == Array(text.suffix(10)))
+            expectEqual(buffer.total, 100)
+            expectEqual(Array(buffer.text.utf8), Array(text.suffix(10)))
         }
     }
 

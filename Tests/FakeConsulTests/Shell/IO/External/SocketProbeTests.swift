@@ -47,15 +47,16 @@ import Testing
     @Test func udp_isCritical_whenNobodyIsThere() throws {
         let bench = try ProbeBench()
         let result = try require(bench.result(of: ProbeRequest(kind: .udp(address: "127.0.0.1:1"))))
-        expect(result.status == .critical && result.output.hasPrefix("read udp 127.0.0.1:"))
-        expect(result.output.hasSuffix("->127.0.0.1:1: read: connection refused"))
+        expectEqual(result.status, .critical)
+        expect(result.output, hasPrefix: "read udp 127.0.0.1:")
+        expect(result.output, hasSuffix: "->127.0.0.1:1: read: connection refused")
     }
 
     @Test func udp_waitsForEver_whenNothingComesBack() throws {
         let bench = try ProbeBench()
         let echo = try EchoSocket(loop: bench.loop, answers: false)
         let request = ProbeRequest(kind: .udp(address: "127.0.0.1:\(echo.port)"), timeout: .milliseconds(1))
-        expect(bench.result(of: request, within: .milliseconds(20)) == nil)
+        expectNil(bench.result(of: request, within: .milliseconds(20)))
     }
 
     /// Sends one byte back to whoever sends it anything.

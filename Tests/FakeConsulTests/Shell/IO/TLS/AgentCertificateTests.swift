@@ -28,9 +28,12 @@ struct AgentCertificateTests {
         let leaf = try Certificate(pem: pair.certificate)
         expect(leaf.isSigned(by: issuer.publicKey))
         try expect(!leaf.isSigned(by: Certificate(pem: other.certificate).publicKey))
-        expect(leaf.issuer == issuer.subject && leaf.authorityKeyID == issuer.subjectKeyID)
+        expectEqual(leaf.issuer, issuer.subject)
+        expectEqual(leaf.authorityKeyID, issuer.subjectKeyID)
         try expectEqual(PrivateKey(pem: pair.key).publicKey, leaf.publicKey)
-        expect(issuer.isAuthority && !leaf.isAuthority && leaf.publicKey != issuer.publicKey)
+        expect(issuer.isAuthority)
+        expect(!leaf.isAuthority)
+        expectNotEqual(leaf.publicKey, issuer.publicKey)
         expectEqual(leaf.notAfter - leaf.notBefore, 30 * 86_400)
         expectEqual(issuer.notAfter - issuer.notBefore, 365 * 86_400)
     }
@@ -64,7 +67,7 @@ struct AgentCertificateTests {
         let issuer = try Certificate(pem: authority(clusterID: "11111111-2222-3333-4444-555555555555").certificate)
         expectEqual(issuer.alternativeNames.uris, ["spiffe://11111111-2222-3333-4444-555555555555.consul"])
         let name = issuer.subject.commonName
-        expect(name.hasPrefix("Consul Agent CA "))
+        expect(name, hasPrefix: "Consul Agent CA ")
         var number = [UInt8](repeating: 0, count: 16)
         for digit in name.dropFirst("Consul Agent CA ".count) {
             var carry = try require(digit.wholeNumberValue)
@@ -100,9 +103,9 @@ struct AgentCertificateTests {
 
     @Test func certificateThatClientsWouldReject_isNotMade() throws {
         let authority = try authority()
-        expect(refusal { () throws(CryptoError) in try server(of: authority, days: -1) }.contains("has expired"))
+        expect(refusal { () throws(CryptoError) in try server(of: authority, days: -1) }, contains: "has expired")
         let old = try self.authority(days: -1)
-        expect(refusal { () throws(CryptoError) in try server(of: old) }.contains("has expired"))
+        expect(refusal { () throws(CryptoError) in try server(of: old) }, contains: "has expired")
         let leaf = try server(of: authority)
         expectEqual(
             refusal { () throws(CryptoError) in try server(of: leaf) },
@@ -116,14 +119,14 @@ struct AgentCertificateTests {
         expectEqual(
             refusal { () throws(CryptoError) in try server(of: authority, ipAddresses: ["127.0.0.1", "home"]) },
             "failed to parse certificate")
-        expect(refusal { () throws(CryptoError) in try server(of: authority, days: 4_000_000) }.contains("time"))
+        expect(refusal { () throws(CryptoError) in try server(of: authority, days: 4_000_000) }, contains: "time")
         let mixed = AgentCertificate(certificate: authority.certificate, key: try self.authority().key)
         expect(
-            refusal { () throws(CryptoError) in try server(of: mixed) }.hasSuffix(
-                "x509: provided PrivateKey doesn't match parent's PublicKey"))
+            refusal { () throws(CryptoError) in try server(of: mixed) },
+            hasSuffix: "x509: provided PrivateKey doesn't match parent's PublicKey")
         for (certificate, key) in [("", authority.key), (authority.certificate, "")] {
             let pair = AgentCertificate(certificate: certificate, key: key)
-            expect(refusal { () throws(CryptoError) in try server(of: pair) }.hasSuffix("no PEM-encoded data found"))
+            expect(refusal { () throws(CryptoError) in try server(of: pair) }, hasSuffix: "no PEM-encoded data found")
         }
     }
 

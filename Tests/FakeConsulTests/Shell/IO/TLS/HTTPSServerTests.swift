@@ -21,13 +21,14 @@ import Testing
         let client = try TLSTestClient(port: server.port)
         for _ in 0..<3 {
             try client.send(get)
-            expect(client.read(until: "GET /a 0").hasPrefix("HTTP/1.1 200 OK\r\n"))
+            expect(client.read(until: "GET /a 0"), hasPrefix: "HTTP/1.1 200 OK\r\n")
         }
         try client.send("GET /big HTTP/1.1\r\nHost: x\r\n\r\nGET /last HTTP/1.0\r\n\r\n")
         let text = client.readToEnd()
-        expect(text.utf8.count > 8 << 20 && text.hasSuffix("GET /last 0"))
+        expectGreaterThan(text.utf8.count, 8 << 20)
+        expect(text, hasSuffix: "GET /last 0")
         // Its end was said, not just there.
-        expect(client.failure == nil)
+        expectNil(client.failure)
         server.stop()
     }
 
@@ -36,7 +37,7 @@ import Testing
         let client = try TLSTestClient(port: server.port)
         let body = String(repeating: "x", count: 1 << 20)
         try client.send("PUT /b HTTP/1.1\r\nHost: x\r\nContent-Length: 1048576\r\n\r\n" + body)
-        expect(client.read(until: "1048576").hasSuffix("PUT /b 1048576"))
+        expect(client.read(until: "1048576"), hasSuffix: "PUT /b 1048576")
         server.stop()
     }
 
@@ -44,11 +45,11 @@ import Testing
         let server = try server()
         let client = try TLSTestClient(port: server.port)
         try client.send("GET /stream HTTP/1.1\r\nHost: x\r\n\r\n")
-        expect(client.read(until: "0\r\n\r\n").contains("one"))
+        expect(client.read(until: "0\r\n\r\n"), contains: "one")
         try client.send("GET /park HTTP/1.1\r\nHost: x\r\n\r\n")
         expect(server.eventually { owner, _ in owner.parkedCount == 1 })
         _ = server.onLoop { owner, _ in owner.answerParked("woken") }
-        expect(client.read(until: "woken").hasSuffix("woken"))
+        expect(client.read(until: "woken"), hasSuffix: "woken")
         do {
             let other = try TLSTestClient(port: server.port)
             try other.send("GET /park HTTP/1.1\r\nHost: x\r\n\r\n")
@@ -67,7 +68,7 @@ import Testing
         }
         let client = try TLSTestClient(port: server.port, as: "client")
         try client.send(get)
-        expect(client.read(until: "GET /a 0").hasPrefix("HTTP/1.1 200 OK\r\n"))
+        expect(client.read(until: "GET /a 0"), hasPrefix: "HTTP/1.1 200 OK\r\n")
         expectEqual(server.handshakeFailures.count, 2)
         server.stop()
     }
@@ -93,7 +94,7 @@ import Testing
         }
         let client = try TLSTestClient(port: server.port)
         try client.send(get)
-        expect(client.read(until: "GET /a 0").hasSuffix("GET /a 0"))
+        expect(client.read(until: "GET /a 0"), hasSuffix: "GET /a 0")
         expect(server.eventually { _, http in http.connectionCount == 1 })
         server.stop()
     }
@@ -106,7 +107,8 @@ import Testing
         // As in Go, the time runs until the first request.
         let silent = try TestClient(port: server.port)
         let idle = try TLSTestClient(port: server.port)
-        expect(silent.readToEnd() == "" && idle.readToEnd() == "")
+        expectEqual(silent.readToEnd(), "")
+        expectEqual(idle.readToEnd(), "")
         expectEqual(server.handshakeFailures, ["i/o timeout"])
         expect(server.eventually { owner, http in owner.parkedCount == 1 && http.connectionCount == 1 })
         server.stop()
@@ -116,20 +118,20 @@ import Testing
         let server = try server(maxPerClient: 1)
         let first = try TLSTestClient(port: server.port)
         try first.send(get)
-        expect(first.read(until: "GET /a 0").hasSuffix("GET /a 0"))
+        expect(first.read(until: "GET /a 0"), hasSuffix: "GET /a 0")
         // Only a quick client sees the answer 429 before the connection ends.
         let second = try? TLSTestClient(port: server.port)
         try? second?.send(get)
         expectEqual(second?.readToEnd().contains("GET /a 0") ?? false, false)
         try first.send(get)
-        expect(first.read(until: "GET /a 0").hasSuffix("GET /a 0"))
+        expect(first.read(until: "GET /a 0"), hasSuffix: "GET /a 0")
         server.stop()
     }
 
     @Test func otherCertificate_isShown_afterAReload() throws {
         let acceptor = try TLSAcceptor(TLSFixtures.settings(), timeout: .seconds(5))
         let server = try TestHTTPServer(tls: acceptor)
-        expect((try? TLSTestClient(port: server.port, to: "server2.dc1.consul")) == nil)
+        expectNil(try? TLSTestClient(port: server.port, to: "server2.dc1.consul"))
         nonisolated(unsafe) let shared = acceptor
         _ = server.onLoop { _, _ in try? shared.reload(TLSFixtures.settings("server2")) }
         _ = try TLSTestClient(port: server.port, to: "server2.dc1.consul")

@@ -26,8 +26,10 @@ struct TLSMaterialTests {
 
     @Test func files_areRead() throws {
         let material = try TLSMaterial(TLSFixtures.settings())
-        expect(material.chain.count == 1 && material.authorities.count == 1)
-        expect(material.chain[0].prefix(2) == [0x30, 0x82] && material.key.first == 0x30)
+        expectEqual(material.chain.count, 1)
+        expectEqual(material.authorities.count, 1)
+        expectEqual(material.chain[0].prefix(2), [0x30, 0x82])
+        expectEqual(material.key.first, 0x30)
         try expect(TLSMaterial(AgentConfiguration.TLS.Listener()).chain.isEmpty)
     }
 

@@ -57,15 +57,18 @@ import Testing
     @Test(arguments: [1, 7, 100_000]) func bytes_areTransferred_inPiecesOfAnySize(_ piece: Int) throws {
         let pair = try Pair(TLSFixtures.settings())
         pair.settle(piece: piece)
-        expect(pair.client.isEstablished && pair.server.isEstablished)
+        expect(pair.client.isEstablished)
+        expect(pair.server.isEstablished)
         let large = (0..<40_000).map { UInt8(truncatingIfNeeded: $0 &* 7) }
         pair.client.send(Array("ask".utf8))
         pair.server.send(large)
         pair.settle(piece: piece)
-        expect(pair.atServer == Array("ask".utf8) && pair.atClient == large)
+        expectEqual(pair.atServer, Array("ask".utf8))
+        expectEqual(pair.atClient, large)
         pair.server.sendCloseNotify()
         pair.settle(piece: piece)
-        expect(pair.clientFailure == "ended" && pair.serverFailure.isEmpty)
+        expectEqual(pair.clientFailure, "ended")
+        expect(pair.serverFailure.isEmpty)
     }
 
     @Test func clientWithoutCertificate_isRefused_whereOneIsRequired() throws {
@@ -73,12 +76,14 @@ import Testing
         for (client, reason) in clients {
             let pair = try Pair(TLSFixtures.settings(verifies: true), client: client)
             pair.settle()
-            expect(!pair.server.isEstablished && pair.serverFailure == reason)
-            expect(pair.clientFailure.contains("alert"))
+            expect(!pair.server.isEstablished)
+            expectEqual(pair.serverFailure, reason)
+            expect(pair.clientFailure, contains: "alert")
         }
         let pair = try Pair(TLSFixtures.settings(verifies: true), client: "client")
         pair.settle()
-        expect(pair.server.isEstablished && pair.serverFailure.isEmpty)
+        expect(pair.server.isEstablished)
+        expect(pair.serverFailure.isEmpty)
     }
 
     @Test func serverOfAnotherName_isRefusedByTheClient() throws {
@@ -112,7 +117,8 @@ import Testing
     @Test func agentWithoutCertificate_refusesEveryHandshake() throws {
         let pair = try Pair(AgentConfiguration.TLS.Listener())
         pair.settle()
-        expect(!pair.server.isEstablished && !pair.serverFailure.isEmpty)
+        expect(!pair.server.isEstablished)
+        expect(!pair.serverFailure.isEmpty)
     }
 
     /// A client's first bytes, spoilt in every place, fail the handshake or do nothing, and no more.

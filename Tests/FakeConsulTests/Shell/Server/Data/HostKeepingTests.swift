@@ -72,7 +72,7 @@ import Testing
         for number in 0..<20 {
             let key = "key-\(number)-end"
             try client.send("PUT /v1/kv/\(key) HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\n\r\n1")
-            expect(client.read(until: "true").contains("HTTP/1.1 200 OK"))
+            expect(client.read(until: "true"), contains: "HTTP/1.1 200 OK")
             expect(String(decoding: folder.content("raft/log"), as: UTF8.self).contains(key))
         }
         host.loop.perform { host.close() }
@@ -90,8 +90,9 @@ import Testing
         host.world.cluster.agents[0].server?.raft.timings.snapshotInterval = .zero
         // This write is in the log before the snapshot is tried.
         expectEqual(send("PUT", "/v1/kv/b", "1", to: host), "true")
-        expect(send("PUT", "/v1/kv/c", "1", to: host) == nil)
-        expect(told.count == 1 && told.first == host.failure)
+        expectNil(send("PUT", "/v1/kv/c", "1", to: host))
+        expectEqual(told.count, 1)
+        expectEqual(told.first, host.failure)
         let path = folder.path + "/raft/snapshot"
         expectEqual(told.first?.hasPrefix("rename \(path).tmp \(path): "), true)
     }
@@ -104,8 +105,9 @@ import Testing
         host.close()
         let again = try start()
         let checks = try require(send("GET", "/v1/agent/checks", to: again))
-        expect(checks.contains(#""CheckID":"service:web""#) && checks.contains(#""Status":"passing""#))
-        expect(checks.contains(#""Output":"fine""#))
+        expect(checks, contains: #""CheckID":"service:web""#)
+        expect(checks, contains: #""Status":"passing""#)
+        expect(checks, contains: #""Output":"fine""#)
         expectEqual(send("PUT", "/v1/agent/service/deregister/web", to: again), "")
         again.close()
         let third = try start()

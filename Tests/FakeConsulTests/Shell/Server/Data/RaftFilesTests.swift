@@ -51,7 +51,9 @@ struct RaftFilesTests {
         try files.flush()
         files.close()
         let (again, kept) = try open()
-        expect(kept.raft.term == 4 && kept.raft.votedFor == ServerID("x") && kept.raft.log.lastIndex == 1)
+        expectEqual(kept.raft.term, 4)
+        expectEqual(kept.raft.votedFor, ServerID("x"))
+        expectEqual(kept.raft.log.lastIndex, 1)
         try again.keep(entry(2))
         try again.flush()
         again.close()
@@ -64,12 +66,13 @@ struct RaftFilesTests {
         folder.write(folder.content("log").dropLast(5), to: "log")
         let (files, state) = try open()
         expectEqual(state.raft.log.lastIndex, 2)
-        expect(files.cutBytes > 0)
+        expectGreaterThan(files.cutBytes, 0)
         try files.keep(entry(3))
         try files.flush()
         files.close()
         let (again, whole) = try open()
-        expect(whole.raft.log.lastIndex == 3 && again.cutBytes == 0)
+        expectEqual(whole.raft.log.lastIndex, 3)
+        expectEqual(again.cutBytes, 0)
     }
 
     @Test func damagedLog_isRefused_andLeftAsItIs() throws {
@@ -99,7 +102,9 @@ struct RaftFilesTests {
         try files.flush()
         files.close()
         let state = try open().1
-        expect(state.raft.log.snapshotIndex == 3 && state.raft.log.firstIndex == 4 && state.raft.log.lastIndex == 5)
+        expectEqual(state.raft.log.snapshotIndex, 3)
+        expectEqual(state.raft.log.firstIndex, 4)
+        expectEqual(state.raft.log.lastIndex, 5)
         expect(state.state?.kv.pairs["in-snapshot"] != nil)
         try expectEqual(Files.names(in: folder.path), ["lock", "log", "snapshot"])
     }
@@ -112,7 +117,9 @@ struct RaftFilesTests {
         files.close()
         folder.write(older, to: "log")
         let state = try open().1
-        expect(state.raft.log.snapshotIndex == 2 && state.raft.log.firstIndex == 3 && state.raft.log.lastIndex == 3)
+        expectEqual(state.raft.log.snapshotIndex, 2)
+        expectEqual(state.raft.log.firstIndex, 3)
+        expectEqual(state.raft.log.lastIndex, 3)
     }
 
     @Test func damagedSnapshot_andMissingFiles_areRefused() throws {
@@ -135,7 +142,7 @@ struct RaftFilesTests {
         let (files, _) = try open()
         expectEqual(refusal(), "\(folder.path) is in use by another agent")
         files.close()
-        expect(refusal() == nil)
+        expectNil(refusal())
     }
 
     /// A child process has all open files until it runs its command.
@@ -147,7 +154,7 @@ struct RaftFilesTests {
         let inherited = dup(try require(descriptors.first))
         defer { closeDescriptor(inherited) }
         files.close()
-        expect(refusal() == nil)
+        expectNil(refusal())
     }
 
     @Test func wiped_isEmpty() throws {
@@ -159,6 +166,7 @@ struct RaftFilesTests {
         try files.flush()
         files.close()
         let state = try open().1
-        expect(state.raft.log.lastIndex == 1 && state.state == nil)
+        expectEqual(state.raft.log.lastIndex, 1)
+        expectNil(state.state)
     }
 }

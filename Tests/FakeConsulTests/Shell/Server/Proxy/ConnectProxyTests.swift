@@ -73,9 +73,9 @@ import Testing
     @Test func proxy_passesBytesBothWays_untilTheApplicationHangsUp() async throws {
         // More than one side may leave waiting for the other.
         let value = (0..<80_000).map { "\($0) " }.joined()
-        try expect(ask("/v1/kv/k", putting: value).contains("200 OK"))
+        try expect(ask("/v1/kv/k", putting: value), contains: "200 OK")
         await expectEqual(consul.kv.get("k")?.text, value)
-        try expect(ask("/v1/kv/k?raw").hasSuffix("\r\n\r\n" + value))
+        try expect(ask("/v1/kv/k?raw"), hasSuffix: "\r\n\r\n" + value)
     }
 
     @Test func application_seesTheHangUp_ofItsClient() async throws {
@@ -93,7 +93,7 @@ import Testing
         expectEqual(denial.status, 200)
         try expectEqual(ask("/v1/status/leader"), "")
         await expectEqual(consul.send("DELETE", intention).status, 200)
-        try expect(ask("/v1/status/leader").contains("200 OK"))
+        try expect(ask("/v1/status/leader"), contains: "200 OK")
     }
 
     @Test func registration_endsWithTheProxy() async throws {

@@ -86,7 +86,7 @@ import Testing
         for member in members { try member.waitFor("127.0.0.1", to: "GET /v1/status/leader") }
         try members[0].waitFor("true", to: "PUT /v1/kv/a")
         try expect(members[1].ask("PUT /v1/agent/reload").isEmpty)
-        try expect(members[2].ask("POST /sim/v1/reset", isControl: true).contains("now"))
+        try expect(members[2].ask("POST /sim/v1/reset", isControl: true), contains: "now")
         for member in members {
             // The others start anew a moment later.
             for _ in 0..<50 where try !member.ask("GET /v1/kv/a?stale").isEmpty { usleep(100_000) }
@@ -101,10 +101,10 @@ import Testing
         let server = try Member("s", at: 28_520, joining: nil, flags: ["-dev"])
         let client = try Member("c", at: 28_530, joining: nil, flags: ["-data-dir=\(TemporaryDirectory().path)"])
         let scale = #"{"kind":"scale","service":"web","count":1}"#
-        try expect(server.ask("POST /sim/v1/faults", scale, isControl: true).contains("scale"))
+        try expect(server.ask("POST /sim/v1/faults", scale, isControl: true), contains: "scale")
         try expect(!client.ask("PUT /v1/agent/join/\(server.gossip)").isEmpty)
-        try expect(server.ask("PUT /v1/agent/join/\(client.gossip)").contains("an agent with instances cannot join"))
-        try expect(server.ask("GET /sim/v1/instances", isControl: true).contains("web-1"))
+        try expect(server.ask("PUT /v1/agent/join/\(client.gossip)"), contains: "an agent with instances cannot join")
+        try expect(server.ask("GET /sim/v1/instances", isControl: true), contains: "web-1")
         for member in [server, client] { member.stop() }
     }
 
@@ -112,11 +112,11 @@ import Testing
         let server = try Member("s", at: 28_400, joining: nil, flags: ["-dev"])
         try server.waitFor("true", to: "PUT /v1/kv/a")
         let client = try Member("c", at: 28_410, joining: nil, flags: ["-data-dir=\(TemporaryDirectory().path)"])
-        try expect(client.ask("PUT /v1/agent/join/127.0.0.1:1").contains("connection refused"))
+        try expect(client.ask("PUT /v1/agent/join/127.0.0.1:1"), contains: "connection refused")
         try expect(client.ask("PUT /v1/agent/join/\(server.gossip)").isEmpty)
         // Both know each other once the request to join is answered.
-        try expect(server.ask("GET /v1/agent/members").contains(#""c""#))
-        try expect(client.ask("GET /v1/agent/members").contains(#""s""#))
+        try expect(server.ask("GET /v1/agent/members"), contains: #""c""#)
+        try expect(client.ask("GET /v1/agent/members"), contains: #""s""#)
         try client.waitFor("\"a\"", to: "GET /v1/kv/a")
         client.stop()
         server.stop()
@@ -145,7 +145,7 @@ import Testing
         let data = "-data-dir=\(TemporaryDirectory().path)"
         let client = try Member("c", at: 28_710, joining: server.gossip, flags: [data])
         try server.waitFor(#""c""#, to: "GET /v1/agent/members")
-        try expect(server.ask("PUT /v1/kv/a", "changed").hasPrefix("true"))
+        try expect(server.ask("PUT /v1/kv/a", "changed"), hasPrefix: "true")
         expectEqual(answer.take(), "changed")
         client.stop()
         server.stop()
@@ -159,7 +159,7 @@ import Testing
         let session = try require(server.ask("PUT /v1/session/create").firstMatch(of: /"ID": ?"(.+?)"/)).1
         let key = "/v1/kv/_rexec/\(session)"
         let job = #"{"Command": "echo run >> \#(folder.path)/runs", "Wait": 1000000000}"#
-        try expect(server.ask("PUT \(key)/job?acquire=\(session)", job).hasPrefix("true"))
+        try expect(server.ask("PUT \(key)/job?acquire=\(session)", job), hasPrefix: "true")
         _ = try server.ask("PUT /v1/event/fire/_rexec", #"{"Prefix": "_rexec", "Session": "\#(session)"}"#)
         try server.waitFor("0", to: "GET \(key)/s/exit?raw")
         // The other process has got the same order, and would be done by now.
@@ -177,7 +177,7 @@ import Testing
         try second.waitFor("true", to: "PUT /v1/kv/b")
         let token = try first.ask("POST /v1/peering/token", #"{"PeerName": "second"}"#)
         let order = token.replacingOccurrences(of: "{", with: #"{"PeerName": "first", "#)
-        try expect(second.ask("POST /v1/peering/establish", order).hasPrefix("{}"))
+        try expect(second.ask("POST /v1/peering/establish", order), hasPrefix: "{}")
         try second.waitFor(#""State": "ACTIVE""#, to: "GET /v1/peering/first")
         try first.waitFor(#""State": "ACTIVE""#, to: "GET /v1/peering/second")
         // They share nothing else.
@@ -205,7 +205,7 @@ import Testing
         let key = { (byte: String) in "-encrypt=" + String(repeating: byte, count: 42) + "E=" }
         let first = try Member("a", at: 28_500, joining: nil, flags: ["-dev", key("A")])
         let second = try Member("b", at: 28_510, joining: nil, flags: ["-dev", key("B")])
-        try expect(second.ask("PUT /v1/agent/join/\(first.gossip)").contains("different 'encrypt' keys"))
+        try expect(second.ask("PUT /v1/agent/join/\(first.gossip)"), contains: "different 'encrypt' keys")
         first.stop()
         second.stop()
     }

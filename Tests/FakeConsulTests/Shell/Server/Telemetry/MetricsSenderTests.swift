@@ -66,9 +66,9 @@ import Testing
         loop.schedule(after: .seconds(5)) { loop.stop() }
         loop.run()
         expect(isDone())
-        expect(collectors[0].text.contains("consul.raft.peers:1.000000|g\n"))
-        expect(collectors[1].text.contains("consul.api.http.GET.v1_kv_:"))
-        expect(collectors[2].text.contains("|ms|#env:test,method:GET,path:v1_kv_\n"))
+        expect(collectors[0].text, contains: "consul.raft.peers:1.000000|g\n")
+        expect(collectors[1].text, contains: "consul.api.http.GET.v1_kv_:")
+        expect(collectors[2].text, contains: "|ms|#env:test,method:GET,path:v1_kv_\n")
         host.close()
     }
 }
