@@ -12,8 +12,10 @@ let package = Package(
         .executableTarget(
             name: "Benchmarks",
             dependencies: [
-                .product(name: "FakeConsul", package: "fake-consul"), .product(name: "Scenarios", package: "fake-consul"),
-            ])
+                .product(name: "FakeConsul", package: "fake-consul"),
+                .product(name: "Scenarios", package: "fake-consul"),
+            ]
+        )
     ],
     swiftLanguageModes: [.v6]
 )

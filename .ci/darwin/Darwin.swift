@@ -11,11 +11,25 @@ public var errno: Int32 {
 
 public var environ: UnsafeMutablePointer<UnsafeMutablePointer<CChar>?> { _NSGetEnviron().pointee! }
 
-public func open(_ path: UnsafePointer<CChar>, _ flags: Int32) -> Int32 { -1 }
-public func open(_ path: UnsafePointer<CChar>, _ flags: Int32, _ mode: mode_t) -> Int32 { -1 }
-public func fcntl(_ descriptor: Int32, _ command: Int32) -> Int32 { -1 }
-public func fcntl(_ descriptor: Int32, _ command: Int32, _ value: Int32) -> Int32 { -1 }
-public func fcntl(_ descriptor: Int32, _ command: Int32, _ pointer: UnsafeMutableRawPointer) -> Int32 { -1 }
+public func open(_ path: UnsafePointer<CChar>, _ flags: Int32) -> Int32 {
+    -1
+}
+
+public func open(_ path: UnsafePointer<CChar>, _ flags: Int32, _ mode: mode_t) -> Int32 {
+    -1
+}
+
+public func fcntl(_ descriptor: Int32, _ command: Int32) -> Int32 {
+    -1
+}
+
+public func fcntl(_ descriptor: Int32, _ command: Int32, _ value: Int32) -> Int32 {
+    -1
+}
+
+public func fcntl(_ descriptor: Int32, _ command: Int32, _ pointer: UnsafeMutableRawPointer) -> Int32 {
+    -1
+}
 
 public var S_IFMT: mode_t { 0o170000 }
 public var S_IFDIR: mode_t { 0o040000 }

@@ -21,15 +21,32 @@ extension Trait where Self == FakeConsulTrait {
     ///
     /// The parameters are those of `withFakeConsul`. If it records, only the recordings of failed tests are kept.
     public static func fakeConsul(
-        servers: Int? = nil, clients: Int? = nil, datacenters: KeyValuePairs<String, FakeConsul.Datacenter> = [:],
-        instances: KeyValuePairs<String, Int> = [:], configuration: String = "", seed: UInt64? = nil,
-        consulVersion: ConsulRelease? = nil, startsCold: Bool = false, paused: Bool = false, recordings: String? = nil
+        servers: Int? = nil,
+        clients: Int? = nil,
+        datacenters: KeyValuePairs<String, FakeConsul.Datacenter> = [:],
+        instances: KeyValuePairs<String, Int> = [:],
+        configuration: String = "",
+        seed: UInt64? = nil,
+        consulVersion: ConsulRelease? = nil,
+        startsCold: Bool = false,
+        paused: Bool = false,
+        recordings: String? = nil
     ) -> Self {
         FakeConsulTrait { name, body in
             try await withFakeConsul(
-                servers: servers, clients: clients, datacenters: datacenters, instances: instances,
-                configuration: configuration, seed: seed, consulVersion: consulVersion, startsCold: startsCold,
-                paused: paused, recordings: recordings, function: name, body)
+                servers: servers,
+                clients: clients,
+                datacenters: datacenters,
+                instances: instances,
+                configuration: configuration,
+                seed: seed,
+                consulVersion: consulVersion,
+                startsCold: startsCold,
+                paused: paused,
+                recordings: recordings,
+                function: name,
+                body
+            )
         }
     }
 }
@@ -44,7 +61,9 @@ public struct FakeConsulTrait: TestTrait, SuiteTrait, TestScoping {
     public var isRecursive: Bool { true }
 
     public func provideScope(
-        for test: Test, testCase: Test.Case?, performing function: @Sendable () async throws -> Void
+        for test: Test,
+        testCase: Test.Case?,
+        performing function: @Sendable () async throws -> Void
     ) async throws {
         try await run(test.name) { consul in
             try await FakeConsul.$running.withValue(consul) {
@@ -54,13 +73,16 @@ public struct FakeConsulTrait: TestTrait, SuiteTrait, TestScoping {
                     issue.comments.append(Comment(rawValue: consul.noteFailure()))
                     return issue
                 }
+
                 do {
                     try await namesSeed.provideScope(for: test, testCase: testCase, performing: function)
                     consul.noteEnd()
                 } catch {
                     // Swift Testing has its own errors for a failed #require or a cancelled test.
                     let isOfRunner = String(reflecting: type(of: error)).hasPrefix("Testing.")
-                    if isOfRunner || error is CancellationError { throw error }
+                    if isOfRunner || error is CancellationError {
+                        throw error
+                    }
                     throw SeededError(error: error, advice: consul.noteFailure())
                 }
                 #else

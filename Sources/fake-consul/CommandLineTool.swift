@@ -16,21 +16,31 @@ extension Subcommand {
     // MARK: Files that commands read and write, with errors for the user
 
     static func read(_ file: String) throws(CommandError) -> [UInt8] {
-        do throws(IOError) { if let bytes = try Files.read(file) { return bytes } } catch {
+        do throws(IOError) {
+            if let bytes = try Files.read(file) {
+                return bytes
+            }
+        } catch {
             throw CommandError(error.message)
         }
+
         throw CommandError("open \(file): no such file or directory")
     }
 
     static func write(_ text: String, to file: String) throws(CommandError) {
-        do throws(IOError) { try Files.replace(file, with: Array(text.utf8), syncs: false, mode: 0o644) } catch {
+        do throws(IOError) {
+            try Files.replace(file, with: Array(text.utf8), syncs: false, mode: 0o644)
+        } catch {
             throw CommandError("Cannot write the report: \(error.message)")
         }
     }
 
     /// Finds out by the endings of the files which reports `-report` asks for.
     static func reports<Run>(
-        _ files: String, _ html: KeyPath<Run, String>, _ json: KeyPath<Run, String>, _ junit: KeyPath<Run, String>
+        _ files: String,
+        _ html: KeyPath<Run, String>,
+        _ json: KeyPath<Run, String>,
+        _ junit: KeyPath<Run, String>
     ) throws(CommandError) -> [(file: String, content: KeyPath<Run, String>)] {
         let kinds = ["html": html, "json": json, "xml": junit]
         var reports: [(file: String, content: KeyPath<Run, String>)] = []
@@ -40,6 +50,7 @@ extension Subcommand {
             }
             reports.append((file, content))
         }
+
         return reports
     }
 }
@@ -51,19 +62,23 @@ enum CommandLineTool {
             Terminal.printError("\(ConsulRelease.variable): must be \(ConsulRelease.form), not \(GoQuote.quote(name))")
             return 1
         }
+
         if let line = Environment["COMP_LINE"] {
             let commands = Subcommand.all(for: line.split(separator: " ").map(String.init))
             completions(of: line, commands).forEach(Terminal.print)
             return 0
         }
+
         let commands = Subcommand.all(for: arguments)
         let command = { name in commands.first { $0.name == name } }
         switch Invocation(arguments, commands: commands.map(\.name)) {
-        case .version: return Subcommand.version.run([])
+        case .version:
+            return Subcommand.version.run([])
         case .help(let name):
             Terminal.print(command(name)?.usage() ?? usage(of: commands))
             return 0
-        case .command(let name, let arguments): return command(name)?.run(arguments) ?? 127
+        case .command(let name, let arguments):
+            return command(name)?.run(arguments) ?? 127
         case .misplacedFlags(let name):
             Terminal.printError(
                 """
@@ -71,7 +86,8 @@ enum CommandLineTool {
                 the subcommand, please put them after the subcommand.
 
                 \(command(name)?.usage() ?? usage(of: commands))
-                """)
+                """
+            )
             return 1
         case .unknown:
             let usage = usage(of: commands)
@@ -110,24 +126,38 @@ extension CommandLineTool {
         let last = line.hasSuffix(" ") ? "" : given.popLast() ?? ""
         let path = given.prefix { !$0.hasPrefix("-") }
         var candidates: [String] = []
+
         if last.hasPrefix("-") {
-            let command = commands.last { path.starts(with: $0.name.split(separator: " ").map(String.init)) }
+            let command = commands.last {
+                path.starts(with: $0.name.split(separator: " ").map(String.init))
+            }
             candidates = (command?.flags() ?? []).map { "-" + $0.name } + ["-help"]
         } else {
             for command in commands {
                 let name = command.name.split(separator: " ").map(String.init)
-                if name.count == path.count + 1, name.starts(with: path) { candidates.append(name[path.count]) }
+                if name.count == path.count + 1, name.starts(with: path) {
+                    candidates.append(name[path.count])
+                }
             }
         }
+
         return candidates.filter { $0.hasPrefix(last) }.sorted()
     }
 }
 
 enum Terminal {
-    static func print(_ text: String) { print(Array(text.utf8)) }
+    static func print(_ text: String) {
+        print(Array(text.utf8))
+    }
+
     /// Prints a value that need not be a text.
-    static func print(_ bytes: [UInt8]) { write(bytes + [UInt8(ascii: "\n")], to: STDOUT_FILENO) }
-    static func printError(_ text: String) { write(Array(text.utf8) + [UInt8(ascii: "\n")], to: STDERR_FILENO) }
+    static func print(_ bytes: [UInt8]) {
+        write(bytes + [UInt8(ascii: "\n")], to: STDOUT_FILENO)
+    }
+
+    static func printError(_ text: String) {
+        write(Array(text.utf8) + [UInt8(ascii: "\n")], to: STDERR_FILENO)
+    }
 
     private static func write(_ bytes: [UInt8], to descriptor: Int32) {
         var bytes = bytes[...]
@@ -142,11 +172,15 @@ enum Terminal {
     /// Formats rows as Consul's tables: aligned columns, two spaces apart or more.
     static func table(_ rows: [[String]], gap: Int = 2) -> [String] {
         let count = rows.map(\.count).max() ?? 0
-        let widths = (0..<count).map { column in rows.map { $0.count > column ? $0[column].count : 0 }.max() ?? 0 }
+        let widths = (0..<count).map { column in
+            rows.map { $0.count > column ? $0[column].count : 0 }.max() ?? 0
+        }
         return rows.map { row in
-            row.enumerated().map { column, cell in
-                column == row.count - 1 ? cell : cell + String(repeating: " ", count: widths[column] - cell.count)
-            }.joined(separator: String(repeating: " ", count: gap))
+            row.enumerated()
+                .map { column, cell in
+                    column == row.count - 1 ? cell : cell + String(repeating: " ", count: widths[column] - cell.count)
+                }
+                .joined(separator: String(repeating: " ", count: gap))
         }
     }
 }
@@ -157,13 +191,17 @@ struct Progress {
     private var last = ""
 
     mutating func show(_ text: String) {
-        if !isShown || text == last { return }
+        if !isShown || text == last {
+            return
+        }
         Terminal.printError((last.isEmpty ? "" : "\u{1b}[1A\u{1b}[K") + text)
         last = text
     }
 
     mutating func clear() {
-        if !last.isEmpty { Terminal.printError("\u{1b}[1A\u{1b}[K\u{1b}[1A") }
+        if !last.isEmpty {
+            Terminal.printError("\u{1b}[1A\u{1b}[K\u{1b}[1A")
+        }
         last = ""
     }
 }

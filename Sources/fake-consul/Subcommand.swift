@@ -33,9 +33,11 @@ struct Subcommand: Sendable {
 
     /// Describes a command that parses its arguments itself.
     init(
-        _ name: String, _ summary: @escaping @Sendable @autoclosure () -> String,
+        _ name: String,
+        _ summary: @escaping @Sendable @autoclosure () -> String,
         flags: @escaping @Sendable @autoclosure () -> [FlagSet.Flag],
-        usage: @escaping @Sendable @autoclosure () -> String, run: @escaping @Sendable ([String]) -> Int32
+        usage: @escaping @Sendable @autoclosure () -> String,
+        run: @escaping @Sendable ([String]) -> Int32
     ) {
         self.name = name
         self.summary = summary
@@ -53,8 +55,11 @@ struct Subcommand: Sendable {
     ///   - others: further flags, which are not in the help text.
     ///   - takesCommand: whether a command to run can follow after `--`.
     init(
-        _ name: String, _ help: CommandHelp? = nil, reach: (@Sendable () -> [FlagSet.Flag])? = nil,
-        flags others: @escaping @Sendable @autoclosure () -> [FlagSet.Flag] = [], takesCommand: Bool = false,
+        _ name: String,
+        _ help: CommandHelp? = nil,
+        reach: (@Sendable () -> [FlagSet.Flag])? = nil,
+        flags others: @escaping @Sendable @autoclosure () -> [FlagSet.Flag] = [],
+        takesCommand: Bool = false,
         action: @escaping @Sendable (CommandCall) throws -> Void
     ) {
         let help = { @Sendable in help ?? CommandHelp(of: name) }
@@ -63,29 +68,44 @@ struct Subcommand: Sendable {
             let help = help()
             return help.usage(
                 of: "\(reach == nil ? "fake-consul" : "consul") \(name)",
-                [("HTTP API Options", reach?() ?? []), ("Command Options", help.flags + others())])
+                [("HTTP API Options", reach?() ?? []), ("Command Options", help.flags + others())]
+            )
         }
+
         self.init(name, help().summary, flags: all(), usage: usage()) { arguments in
             let set = FlagSet(all())
             let end = takesCommand ? arguments.firstIndex(of: "--") : nil
             var call = CommandCall(command: end.map { Array(arguments[($0 + 1)...]) }, usage: usage)
             do throws(FlagSet.Refusal) {
-                try call.read(Array(arguments[..<(end ?? arguments.count)]), set, flagsFirst: reach != nil)
-            } catch { return CommandLineTool.refuse(error, of: set, usage()) }
+                try call.read(
+                    Array(arguments[..<(end ?? arguments.count)]),
+                    set,
+                    flagsFirst: reach != nil
+                )
+            } catch {
+                return CommandLineTool.refuse(error, of: set, usage())
+            }
+
             do {
                 try action(call)
                 return 0
             } catch let failure as CommandError {
-                if !failure.message.isEmpty { Terminal.printError(failure.message) }
+                if !failure.message.isEmpty {
+                    Terminal.printError(failure.message)
+                }
                 return failure.status
-            } catch { Terminal.printError("\(error)") }
+            } catch {
+                Terminal.printError("\(error)")
+            }
+
             return 1
         }
     }
 
     /// Describes a group of commands, which only lists them.
     static func group(
-        _ name: String, of program: String = "fake-consul",
+        _ name: String,
+        of program: String = "fake-consul",
         subcommands: @escaping @Sendable @autoclosure () -> [Subcommand]
     ) -> Subcommand {
         let usage = { @Sendable in
@@ -101,6 +121,7 @@ struct Subcommand: Sendable {
                 \(CommandLineTool.list(subcommands()))
                 """
         }
+
         return Subcommand(name, CommandHelp(of: name).summary, flags: [], usage: usage()) { _ in
             // Without a subcommand it fails, like Consul's own command groups.
             Terminal.printError(usage())
@@ -126,7 +147,10 @@ struct CommandHelp {
 
     /// The text that `-help` prints. Sections without flags are left out.
     func usage(of command: String, _ sections: [(title: String, flags: [FlagSet.Flag])] = []) -> String {
-        let options = sections.filter { !$0.flags.isEmpty }.map { "\n\n" + FlagSet($0.flags).section($0.title) }
+        let options =
+            sections
+            .filter { !$0.flags.isEmpty }
+            .map { "\n\n" + FlagSet($0.flags).section($0.title) }
         return "Usage: \(command) \(arguments)\n\n\(text)" + options.joined()
     }
 }
@@ -138,11 +162,18 @@ extension CommandHelp {
     /// Returns the lines of a section, beginning with its heading.
     private static func section(_ name: String) -> [String] {
         file.withUnsafeBytes { file in
-            let start = file.baseAddress.flatMap { strstr($0.assumingMemoryBound(to: CChar.self), "\n## \(name) |") }
+            let start = file.baseAddress.flatMap {
+                strstr($0.assumingMemoryBound(to: CChar.self), "\n## \(name) |")
+            }
             guard let start else { return ["", ""] }
+
             let end = strstr(start + 1, "\n## ")
             let count = end.map { $0 - start - 1 } ?? strlen(start + 1)
-            let text = String(decoding: UnsafeRawBufferPointer(start: start + 1, count: count), as: UTF8.self)
+            let text = String(
+                decoding: UnsafeRawBufferPointer(start: start + 1, count: count),
+                as: UTF8.self
+            )
+
             return text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
         }
     }
@@ -154,8 +185,10 @@ extension CommandHelp {
         summary = lines[1]
         arguments = String((lines[0].cut(at: " |")?.1 ?? "").dropFirst())
         details = lines[2..<end].drop(while: \.isEmpty).reversed().drop(while: \.isEmpty).reversed().joined(
-            separator: "\n")
+            separator: "\n"
+        )
         var options: [String] = []
+
         for line in lines[end...] where !line.isEmpty {
             // The text of an option goes on in indented lines.
             if line.hasPrefix("- ") {
@@ -164,27 +197,38 @@ extension CommandHelp {
                 options[options.count - 1] += line.dropFirst()
             }
         }
+
         flags = options.compactMap { option in
-            guard option.hasPrefix("@"), let (mark, rest) = option.cut(at: " ") else { return Self.flag(option) }
+            guard option.hasPrefix("@"),
+                let (mark, rest) = option.cut(at: " ")
+            else {
+                return Self.flag(option)
+            }
             return Change(marked: mark[...]).map(Subcommand.release.has) == true ? Self.flag(rest) : nil
         }
     }
 
     /// Values that texts can contain.
     private static let values = [
-        ("{release}", "\(ConsulRelease.standard)"), ("{clients}", ClientKind.names.joined(separator: ", ")),
+        ("{release}", "\(ConsulRelease.standard)"),
+        ("{clients}", ClientKind.names.joined(separator: ", ")),
         ("{address}", ConsulClient.standardAddress),
     ]
 
     /// Reads `NAME KIND DEFAULT: TEXT`.
     private static func flag(_ option: String) -> FlagSet.Flag {
         guard let (head, text) = option.cut(at: ": ") else { return shared(option) }
+
         let words = head.split(separator: " ").map(String.init)
         let kind = words.count > 1 ? words[1] : "switch"
         return FlagSet.Flag(
-            words[0], isSwitch: kind == "switch" || kind == "bool", isPair: kind == "pair",
-            placeholder: kind == "switch" || kind == "pair" ? "value" : kind, standard: words.count > 2 ? words[2] : "",
-            text.contains("}.") ? values.reduce(text) { $0.replacing($1.0, with: $1.1) } : text)
+            words[0],
+            isSwitch: kind == "switch" || kind == "bool",
+            isPair: kind == "pair",
+            placeholder: kind == "switch" || kind == "pair" ? "value" : kind,
+            standard: words.count > 2 ? words[2] : "",
+            text.contains("}.") ? values.reduce(text) { $0.replacing($1.0, with: $1.1) } : text
+        )
     }
 
     private static let sharedFlags = CommandHelp(of: "shared options").flags
@@ -213,7 +257,11 @@ struct CommandCall {
     /// Reads a command line.
     ///
     /// - Parameter flagsFirst: whether the first argument ends the flags. Else they may come between and after them.
-    fileprivate mutating func read(_ arguments: [String], _ flags: FlagSet, flagsFirst: Bool) throws(FlagSet.Refusal) {
+    fileprivate mutating func read(
+        _ arguments: [String],
+        _ flags: FlagSet,
+        flagsFirst: Bool
+    ) throws(FlagSet.Refusal) {
         var rest = arguments
         while true {
             // `-1` is a number, not a flag.
@@ -221,24 +269,38 @@ struct CommandCall {
                 self.arguments.append(rest.removeFirst())
                 continue
             }
+
             rest = try flags.parse(rest) { name, value in
-                if flagsFirst { try flags.check(value, of: name) }
+                if flagsFirst {
+                    try flags.check(value, of: name)
+                }
                 values[name] = value
                 all.append((name, value))
             }
+
             guard !rest.isEmpty else { return }
-            if flagsFirst { return self.arguments = rest }
+
+            if flagsFirst {
+                return self.arguments = rest
+            }
+
             self.arguments.append(rest.removeFirst())
         }
     }
 
     /// The values of a flag that may be repeated.
-    func list(_ flag: String) -> [String] { all.filter { $0.flag == flag }.map(\.value) }
+    func list(_ flag: String) -> [String] {
+        all.filter { $0.flag == flag }.map(\.value)
+    }
 
     /// The error for a wrong command line: the message, and then the help text.
-    func misuse(_ message: String, gap: String = "\n\n") -> CommandError { CommandError(message + gap + usage()) }
+    func misuse(_ message: String, gap: String = "\n\n") -> CommandError {
+        CommandError(message + gap + usage())
+    }
 
-    func isOn(_ flag: String) -> Bool { isOn(flag, byDefault: false) }
+    func isOn(_ flag: String) -> Bool {
+        isOn(flag, byDefault: false)
+    }
 
     /// - Parameter standard: the value without the flag.
     func isOn(_ flag: String, byDefault standard: Bool) -> Bool {
@@ -255,12 +317,16 @@ struct CommandCall {
 
     /// Returns the only argument, or nil if there is none.
     func optional(_ what: String) throws -> String? {
-        guard arguments.count < 2 else { throw CommandError("This command takes at most one argument: \(what)") }
+        guard arguments.count < 2 else {
+            throw CommandError("This command takes at most one argument: \(what)")
+        }
         return arguments.first
     }
 
     func refuseArguments() throws {
-        if let first = arguments.first { throw CommandError("Unexpected argument: \(first)") }
+        if let first = arguments.first {
+            throw CommandError("Unexpected argument: \(first)")
+        }
     }
 
     func number(_ flag: String) throws -> Double? {
@@ -273,7 +339,9 @@ struct CommandCall {
 
     func integer(_ flag: String) throws -> Int? {
         guard let text = values[flag] else { return nil }
-        guard let number = Int(text) else { throw CommandError("-\(flag): must be a whole number, not \(text)") }
+        guard let number = Int(text) else {
+            throw CommandError("-\(flag): must be a whole number, not \(text)")
+        }
         return number
     }
 }

@@ -10,6 +10,7 @@ struct CommandTableTests {
     @Test func everyCommand_hasOneNameAndASummary() {
         let commands = Subcommand.all(for: ["sim", "scenario", "alerts"])
         expectEqual(Set(commands.map(\.name)).count, commands.count)
+
         for command in commands {
             expect(!command.summary().isEmpty, "\(command.name)")
             // The agent and `run` describe themselves.
@@ -31,8 +32,12 @@ struct CommandTableTests {
     @Test func everyFlagOfAgents_isDescribed() {
         let described = CommandHelp(of: "agent").flags
         expectEqual(described.map(\.name).sorted(), AgentFlags.table.map(\.flag.name).sorted())
+
         for flag in described {
-            expectEqual(flag.isSwitch, AgentFlags.table.first { $0.flag.name == flag.name }?.flag.isSwitch)
+            expectEqual(
+                flag.isSwitch,
+                AgentFlags.table.first { $0.flag.name == flag.name }?.flag.isSwitch
+            )
         }
     }
 
@@ -40,6 +45,9 @@ struct CommandTableTests {
         let lines = AgentCommand.explanation(of: .invalid("flag needs an argument: -node")).split(separator: "\n")
         expectEqual(lines.prefix(3), ["flag needs an argument: -node", "Usage:", "  -advertise value"])
         expectEqual(lines.last, "==> error parsing flags: flag needs an argument: -node")
-        expectEqual(AgentCommand.explanation(of: .extra(["a", "b"])), "==> Unexpected extra arguments: [a b]")
+        expectEqual(
+            AgentCommand.explanation(of: .extra(["a", "b"])),
+            "==> Unexpected extra arguments: [a b]"
+        )
     }
 }

@@ -11,13 +11,16 @@ struct ConfiguredWatchTests {
         do {
             _ = try ConfiguredWatch(try require(JSONValue.reading(Array(json.utf8))))
             return ""
-        } catch { return "\(error)" }
+        } catch {
+            return "\(error)"
+        }
     }
 
     /// The errors of a real agent's start.
     @Test func wrongWatches_areRefused() {
         let cases = [
-            (#"{"type":"key","key":"a","args":["x"]}"#, ""), (#"{"type":"services","stale":true,"handler":"x"}"#, ""),
+            (#"{"type":"key","key":"a","args":["x"]}"#, ""),
+            (#"{"type":"services","stale":true,"handler":"x"}"#, ""),
             (#"{"type":"agent_service","service_id":"web-1","args":["x"]}"#, ""),
             (#"{"type":"key","key":"a"}"#, "Must define a watch handler"),
             (#"{"type":"key","key":"a","args":["x"],"handler":"y"}"#, "Only one watch handler allowed"),
@@ -35,12 +38,17 @@ struct ConfiguredWatchTests {
                     + "Watch type must be specified"
             ),
         ]
-        for (json, wanted) in cases { expectEqual(refusal(json), wanted, json) }
+
+        for (json, wanted) in cases {
+            expectEqual(refusal(json), wanted, json)
+        }
     }
 
     @Test func oldHandlerField_isNoticed() throws {
         let settings = [#"{"type":"nodes","handler":"x"}"#, #"{"type":"nodes","args":["x"]}"#]
-        let watches = try settings.map { try ConfiguredWatch(try require(JSONValue.reading(Array($0.utf8)))) }
+        let watches = try settings.map {
+            try ConfiguredWatch(try require(JSONValue.reading(Array($0.utf8))))
+        }
         expectEqual(watches.map(\.hasOldHandler), [true, false])
     }
 }

@@ -10,19 +10,25 @@ import Testing
 struct LockPlanTests {
     private let testbed: Testbed
 
-    init() throws { testbed = try Testbed(simulation: ["clients": .number(1)], configuration: "", seed: 1) }
+    init() throws {
+        testbed = try Testbed(simulation: ["clients": .number(1)], configuration: "", seed: 1)
+    }
 
     private func plan(limit: Int = 1) -> LockPlan {
         LockPlan(prefix: "jobs/report", sessionName: "report", limit: limit)
     }
 
     /// Starts `consul lock` at the client agent.
-    private func start(_ plan: LockPlan, child: PlanActor.Child = .init(lifetime: .seconds(10))) -> PlanActor {
+    private func start(
+        _ plan: LockPlan,
+        child: PlanActor.Child = .init(lifetime: .seconds(10))
+    ) -> PlanActor {
         let lock = PlanActor(plan, on: testbed, agent: 1)
         lock.onStart = { _, variables in
             expectEqual(variables, ["CONSUL_LOCK_HELD=true"])
             return child
         }
+
         lock.handle(.began)
         return lock
     }
@@ -38,19 +44,24 @@ struct LockPlanTests {
         testbed.advance(by: .seconds(9))
         expect(lock.hasChild)
         expect(testbed.request("GET", "/v1/kv/jobs/report/.lock")?.json.elements.first?["Session"] != nil)
+
         wait(.seconds(2), for: lock)
         expectEqual(lock.status, 0)
         expectEqual(
             lock.output,
             [
-                "Setting up lock at path: jobs/report/.lock\nAttempting lock acquisition", "Starting handler",
-                "Child terminated, releasing lock", "Cleanup succeeded",
-            ])
+                "Setting up lock at path: jobs/report/.lock\nAttempting lock acquisition",
+                "Starting handler",
+                "Child terminated, releasing lock",
+                "Cleanup succeeded",
+            ]
+        )
         expectEqual(testbed.request("GET", "/v1/kv/jobs?keys")?.status, 404)
         expectEqual(testbed.request("GET", "/v1/session/list")?.json.elements.isEmpty, true)
     }
 
-    @Test(arguments: [false, true]) func failedChild_isReported_andChangesTheStatusOnRequest(_ passesFailure: Bool) {
+    @Test(arguments: [false, true])
+    func failedChild_isReported_andChangesTheStatusOnRequest(_ passesFailure: Bool) {
         var plan = plan()
         plan.passesFailure = passesFailure
         let lock = start(plan, child: .init(failure: "exit status 3"))
@@ -67,6 +78,7 @@ struct LockPlanTests {
         let lock = start(plan)
         testbed.advance(by: .seconds(19))
         expectNil(lock.status)
+
         wait(.seconds(3), for: lock)
         expectEqual(lock.errors, ["Shutdown triggered or timeout during lock acquisition"])
         expectEqual(lock.status, 1)
@@ -77,13 +89,17 @@ struct LockPlanTests {
         _ = start(plan(limit: 3))
         testbed.advance(by: .seconds(1))
         let locks = [start(plan()), start(plan(limit: 2))]
-        for lock in locks { wait(for: lock) }
+        for lock in locks {
+            wait(for: lock)
+        }
+
         expectEqual(
             locks.flatMap(\.errors),
             [
                 "Lock acquisition failed: Existing key does not match lock use",
                 "Lock acquisition failed: semaphore limit conflict (lock: 3, local: 2)",
-            ])
+            ]
+        )
         expect(locks.allSatisfy { $0.status == 1 })
     }
 
@@ -104,6 +120,7 @@ struct LockPlanTests {
         testbed.request("DELETE", "/v1/kv/jobs/report/.lock")
         testbed.advance(by: .seconds(4))
         expect(lock.hasChild)
+
         testbed.advance(by: .seconds(2))
         expectEqual(lock.errors, ["signal: killed"])
     }
@@ -125,6 +142,7 @@ struct LockPlanTests {
         testbed.advance(by: .seconds(30))
         expectEqual(testbed.request("GET", "/v1/kv/jobs/report/.lock")?.status, 404)
         expect(lock.hasChild)
+
         let rival = start(plan(), child: .init(lifetime: .seconds(600)))
         wait(.seconds(1), for: lock)
         expectEqual(lock.errors, ["signal: terminated"])
@@ -143,20 +161,25 @@ struct LockPlanTests {
         wait(for: waiting)
         expectEqual(waiting.status, 1)
         expect(
-            waiting.errors.joined(), hasPrefix: "Lock acquisition failed: failed to acquire lock", "\(waiting.errors)")
+            waiting.errors.joined(),
+            hasPrefix: "Lock acquisition failed: failed to acquire lock",
+            "\(waiting.errors)"
+        )
     }
 }
 
 /// `consul lock` under random faults.
 struct LockStoryTests {
-    @Test(arguments: Effort.seeds(15)) func onlyOneCommandRuns_andTheLockIsHandedOver(_ seed: UInt64) throws {
+    @Test(arguments: Effort.seeds(15))
+    func onlyOneCommandRuns_andTheLockIsHandedOver(_ seed: UInt64) throws {
         let story = try LockStory(limit: 1, seed: seed)
         story.play()
         expectEqual(story.mostAtOnce, 1)
         expect(story.isHandedOver())
     }
 
-    @Test(arguments: Effort.seeds(5)) func semaphoreOfTwo_runsTwoCommands_andNeverMore(_ seed: UInt64) throws {
+    @Test(arguments: Effort.seeds(5))
+    func semaphoreOfTwo_runsTwoCommands_andNeverMore(_ seed: UInt64) throws {
         let story = try LockStory(limit: 2, seed: seed)
         story.play()
         expectEqual(story.mostAtOnce, 2)
@@ -176,10 +199,17 @@ private final class LockStory {
 
     init(limit: Int, seed: UInt64) throws {
         testbed = try Testbed(
-            simulation: ["servers": .number(3), "clients": .number(2)], configuration: "", seed: seed)
+            simulation: ["servers": .number(3), "clients": .number(2)],
+            configuration: "",
+            seed: seed
+        )
+
         self.limit = limit
         random = SeededRandom(seed: seed, name: "locks")
-        for _ in 0..<4 { launch() }
+
+        for _ in 0..<4 {
+            launch()
+        }
     }
 
     private func launch() {
@@ -193,6 +223,7 @@ private final class LockStory {
             let lifetime = random.duration(in: .milliseconds(500) ..< .seconds(20))
             return .init(lifetime: lifetime, grace: random.duration(upTo: .seconds(9)))
         }
+
         lock.onEnd = { [unowned self] in
             testbed.after(random.duration(upTo: .seconds(3))) { [unowned self] in launch() }
         }

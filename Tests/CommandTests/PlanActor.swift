@@ -40,11 +40,13 @@ final class PlanActor {
     init(_ plan: some CommandPlan, on testbed: Testbed, agent: Int = 0) {
         var plan = plan
         advance = { (plan.handle($0, at: $1), plan.agenda.alarm) }
-        (self.testbed, self.agent) = (testbed, agent)
+        self.testbed = testbed
+        self.agent = agent
     }
 
     func handle(_ event: CommandEvent) {
         guard status == nil else { return }
+
         var news: CommandEvent?
         let (actions, time) = advance(event, testbed.now)
         for action in actions {
@@ -57,6 +59,7 @@ final class PlanActor {
             case .end(let status): return end(status)
             }
         }
+
         if let time, time != alarm {
             testbed.after(time - testbed.now) { [self] in
                 guard alarm == time else { return }
@@ -64,8 +67,11 @@ final class PlanActor {
                 handle(.alarm)
             }
         }
+
         alarm = time
-        if let news { handle(news) }
+        if let news {
+            handle(news)
+        }
     }
 
     /// Kills the command and its child process, as if their machine failed.
@@ -82,7 +88,8 @@ final class PlanActor {
     private func ask(_ question: PlanQuestion, _ number: Int) {
         requests += 1
         let target = ConsulClient.target(question.path, question.query)
-        let (body, limit) = (question.body?.json ?? [], question.patience)
+        let body = question.body?.json ?? []
+        let limit = question.patience
         testbed.send(question.method, target, body, to: agent, within: limit) { [self] answer in
             let text = answer.status == 0 ? "no answer" : answer.text
             let answer = PlanAnswer(status: answer.status, index: answer.index, text: text)
@@ -104,7 +111,10 @@ final class PlanActor {
     private func send(_ signal: Int32) {
         guard let child else { return }
         let isKilled = signal == SIGKILL
-        endChild(after: isKilled ? .zero : child.behavior.grace, isKilled ? "signal: killed" : "signal: terminated")
+        endChild(
+            after: isKilled ? .zero : child.behavior.grace,
+            isKilled ? "signal: killed" : "signal: terminated"
+        )
     }
 
     private func endChild(after time: Duration, _ failure: String?) {
@@ -121,9 +131,13 @@ extension Testbed {
     /// Sends a request and waits for the answer.
     ///
     /// - Parameter agent: the agent's number; nil for the simulation's own API.
-    @discardableResult func request(_ method: String, _ target: String, _ body: String = "", to agent: Int? = 0)
-        -> HTTPAnswer?
-    {
+    @discardableResult
+    func request(
+        _ method: String,
+        _ target: String,
+        _ body: String = "",
+        to agent: Int? = 0
+    ) -> HTTPAnswer? {
         var answer: HTTPAnswer?
         send(method, target, Array(body.utf8), to: agent, within: .seconds(10)) { answer = $0 }
         _ = advance(within: .seconds(10)) { answer != nil }
@@ -140,9 +154,14 @@ extension Injection {
     /// Draws a fault of the leader or a follower that ends before a session with a TTL of 15 seconds expires.
     static func shortServerFault(_ random: inout SeededRandom) -> Injection {
         let faults: [Fault] = [
-            .crash(.leader), .crash(.follower), .pause(.leader), .partition([[.leader]]), .partition([[.follower]]),
+            .crash(.leader),
+            .crash(.follower),
+            .pause(.leader),
+            .partition([[.leader]]),
+            .partition([[.follower]]),
             .oneWay(from: [.leader], to: [.followers]),
         ]
+
         let fault = random.pick(from: faults) ?? .crash(.leader)
         return Injection(fault, lifetime: random.duration(in: .seconds(1) ..< .seconds(14)))
     }

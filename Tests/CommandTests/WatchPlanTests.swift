@@ -35,6 +35,7 @@ struct WatchPlanTests {
             expectEqual(input, "[]\n")
             return .init(failure: "exit status 3")
         }
+
         watch.handle(.began)
         testbed.advance(by: .seconds(2))
         expectEqual(watch.status, 1)
@@ -51,15 +52,18 @@ struct WatchPlanTests {
             ports.append(JSONValue.reading(Array((input ?? "").utf8))?.text("Port") ?? "")
             return .init()
         }
+
         watch.handle(.began)
         testbed.advance(by: .seconds(2))
         expect(ports.isEmpty)
         expect(!watch.errors.isEmpty)
+
         for port in ["81", "81", "82"] {
             let body = #"{"ID":"web-1","Name":"web","Port":\#(port)}"#
             expectEqual(testbed.request("PUT", "/v1/agent/service/register", body)?.status, 200)
             testbed.advance(by: .seconds(200))
         }
+
         expectEqual(ports, ["81", "82"])
         expectLessThan(watch.requests, 30)
     }
@@ -67,7 +71,8 @@ struct WatchPlanTests {
     @Test(arguments: [
         "index-goes-back", "index-zero", "early-answer", "token-dies", "rate-limit", "connection-refused", "html-page",
         "cut-json",
-    ]) func watch_continues_afterAConsulFailure_withFewRequests(_ failure: String) throws {
+    ])
+    func watch_continues_afterAConsulFailure_withFewRequests(_ failure: String) throws {
         let testbed = try Testbed(simulation: ["servers": .number(3)], configuration: "", seed: 1)
         var values: [String] = []
         let watch = PlanActor(WatchPlan(subject: try Self.key(), hasHandler: true), on: testbed)
@@ -76,18 +81,25 @@ struct WatchPlanTests {
             values.append(String(decoding: state?.bytes("Value") ?? [], as: UTF8.self))
             return .init(lifetime: .seconds(1))
         }
+
         testbed.request("PUT", "/v1/kv/counter", "1")
-        expectEqual(testbed.request("POST", "/sim/v1/failures", #"{"name":"\#(failure)"}"#, to: nil)?.status, 200)
+        expectEqual(
+            testbed.request("POST", "/sim/v1/failures", #"{"name":"\#(failure)"}"#, to: nil)?.status,
+            200
+        )
+
         watch.handle(.began)
         testbed.advance(by: .seconds(60))
         expectAtMost(watch.requests, 3 * 60)
+
         testbed.request("DELETE", "/sim/v1/failures", to: nil)
         testbed.advance(by: .seconds(40))
         expectEqual(testbed.request("PUT", "/v1/kv/counter", "2")?.status, 200)
         expect(testbed.advance(within: .seconds(70)) { values.last == "2" })
     }
 
-    @Test(arguments: Effort.seeds(6)) func watch_reportsTheLatestState_andNeverAnOlderOneAgain(_ seed: UInt64) throws {
+    @Test(arguments: Effort.seeds(6))
+    func watch_reportsTheLatestState_andNeverAnOlderOneAgain(_ seed: UInt64) throws {
         let story = try WatchStory([Self.key(), Self.service()], seed: seed)
         story.play()
         for watch in story.watches {
@@ -113,9 +125,17 @@ private final class WatchStory {
 
     init(_ subjects: [WatchSubject], seed: UInt64) throws {
         testbed = try Testbed(
-            simulation: ["servers": .number(3), "clients": .number(1)], configuration: "", seed: seed)
+            simulation: ["servers": .number(3), "clients": .number(1)],
+            configuration: "",
+            seed: seed
+        )
+
         random = SeededRandom(seed: seed, name: "watches")
-        for agent in testbed.agents.indices { for subject in subjects { watch(subject, at: agent) } }
+        for agent in testbed.agents.indices {
+            for subject in subjects {
+                watch(subject, at: agent)
+            }
+        }
     }
 
     private func watch(_ subject: WatchSubject, at agent: Int) {
@@ -126,6 +146,7 @@ private final class WatchStory {
             watches[number].versions.append(Self.version(of: state))
             return .init(lifetime: random.duration(upTo: .seconds(3)))
         }
+
         watches.append(Watch(subject: subject))
         actor.handle(.began)
     }
@@ -144,10 +165,12 @@ private final class WatchStory {
         // Old data: a client agent may switch from a failed server to this follower.
         testbed.inject(Injection(.lag(.follower, by: .time(.seconds(3)))))
         write()
+
         for _ in 0..<5 {
             testbed.advance(by: random.duration(in: .seconds(2) ..< .seconds(20)))
             testbed.inject(.shortServerFault(&random))
         }
+
         testbed.advance(by: .seconds(10))
         isOver = true
         testbed.advance(by: .seconds(60))
@@ -157,13 +180,33 @@ private final class WatchStory {
     private func write() {
         counter += 1
         let check: JSONValue = [
-            "Name": "web", "ServiceID": "web", "Status": counter % 2 == 0 ? "passing" : "critical",
+            "Name": "web",
+            "ServiceID": "web",
+            "Status": counter % 2 == 0 ? "passing" : "critical",
             "Output": .string("\(counter)"),
         ]
-        let node: JSONValue = ["Node": "outside", "Address": "10.0.0.9", "Service": ["Service": "web"], "Check": check]
+
+        let node: JSONValue = [
+            "Node": "outside",
+            "Address": "10.0.0.9",
+            "Service": ["Service": "web"],
+            "Check": check,
+        ]
+
         let agent = testbed.runningAgent
         testbed.send("PUT", "/v1/catalog/register", node.json, to: agent, within: .seconds(10)) { _ in }
-        testbed.send("PUT", "/v1/kv/counter", Array("\(counter)".utf8), to: agent, within: .seconds(10)) { _ in }
-        testbed.after(random.duration(upTo: .seconds(2))) { [unowned self] in if !isOver { write() } }
+        testbed.send(
+            "PUT",
+            "/v1/kv/counter",
+            Array("\(counter)".utf8),
+            to: agent,
+            within: .seconds(10)
+        ) { _ in }
+
+        testbed.after(random.duration(upTo: .seconds(2))) { [unowned self] in
+            if !isOver {
+                write()
+            }
+        }
     }
 }

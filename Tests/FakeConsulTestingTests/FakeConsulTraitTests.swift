@@ -7,19 +7,22 @@ import TestSupport
 import Testing
 
 struct FakeConsulTraitTests {
-    @Test(.fakeConsul(servers: 3, seed: 7, paused: true)) func test_getsTheSimulationThatItAsksFor() async {
+    @Test(.fakeConsul(servers: 3, seed: 7, paused: true))
+    func test_getsTheSimulationThatItAsksFor() async {
         let consul = FakeConsul.current
         expectEqual(consul.agents.count, 3)
         expectEqual(consul.seed, 7)
         await expect(consul.kv.put("k", "v"))
     }
 
-    @Test(.fakeConsul(), arguments: 1...3) func everyCase_getsANewSimulation(_: Int) async {
+    @Test(.fakeConsul(), arguments: 1...3)
+    func everyCase_getsANewSimulation(_: Int) async {
         await expectNil(FakeConsul.current.kv.get("k"))
         await FakeConsul.current.kv.put("k", "v")
     }
 
-    @Suite(.fakeConsul(clients: 1)) struct InSuite {
+    @Suite(.fakeConsul(clients: 1))
+    struct InSuite {
         let consul = FakeConsul.current
 
         @Test func everyTest_getsTheSimulationOfItsSuite() async {
@@ -27,7 +30,10 @@ struct FakeConsulTraitTests {
             await expect(consul.kv.put("k", "v"))
         }
 
-        @Test(.fakeConsul(servers: 3)) func ownTrait_winsOverThatOfTheSuite() { expectEqual(consul.agents.count, 3) }
+        @Test(.fakeConsul(servers: 3))
+        func ownTrait_winsOverThatOfTheSuite() {
+            expectEqual(consul.agents.count, 3)
+        }
     }
 
     @Test func simulation_isStoppedWhenTheTestEnds() async throws {
@@ -41,6 +47,7 @@ struct FakeConsulTraitTests {
             }
         }
         await expectEqual(seen.consul?.send("GET", "/v1/status/leader").status, 0)
+
         #if compiler(>=6.2)
         let text = try require(error.map { "\($0)" })
         expect(text, hasPrefix: "Failure() (FakeConsul ran with seed: ")
@@ -58,12 +65,14 @@ struct FakeConsulTraitTests {
         }
         try expect(FileManager.default.contentsOfDirectory(atPath: folder).isEmpty)
         #endif
+
         await #expect(throws: (any Error).self) {
             try await trait.provideScope(for: test, testCase: Test.Case.current) {
                 await FakeConsul.current.kv.put("k", "v")
                 throw Failure()
             }
         }
+
         let file = try require(FileManager.default.contentsOfDirectory(atPath: folder).first)
         expect(file, hasPrefix: "recording_staysIfTheTestFails-")
         try expectEqual(Recording(path: folder + "/" + file).requests.map(\.target), ["/v1/kv/k?flags=0"])
@@ -89,5 +98,7 @@ private struct Failure: Error {}
 private actor Seen {
     private(set) var consul: FakeConsul?
 
-    func note(_ consul: FakeConsul) { self.consul = consul }
+    func note(_ consul: FakeConsul) {
+        self.consul = consul
+    }
 }

@@ -12,12 +12,25 @@ struct ArchitectureTests {
     /// The rooms below the shell: no I/O, no time and no chance of their own.
     static let core = ["Base", "Consul", "Mesh", "World"]
 
-    @Test(arguments: SourceFile.all(under: "Sources/FakeConsul", in: core)) func coreDoesNoIO(_ file: SourceFile) {
+    @Test(arguments: SourceFile.all(under: "Sources/FakeConsul", in: core))
+    func coreDoesNoIO(_ file: SourceFile) {
         let banned = [
-            "import Foundation", "import Dispatch", "import LibC", "Date()", "UUID()", "Task {", "Task.", "await ",
-            "async ", "ContinuousClock", "SystemRandomNumberGenerator", ".random(in:", ".shuffled()",
+            "import Foundation",
+            "import Dispatch",
+            "import LibC",
+            "Date()",
+            "UUID()",
+            "Task {",
+            "Task.",
+            "await ",
+            "async ",
+            "ContinuousClock",
+            "SystemRandomNumberGenerator",
+            ".random(in:",
+            ".shuffled()",
             ".randomElement()",
         ]
+
         let code = file.code
         for name in banned where code.contains(name) {
             Issue.record("\(file.path) uses \(name); the core has neither I/O nor time nor chance of its own")
@@ -25,29 +38,39 @@ struct ArchitectureTests {
     }
 
     /// A map must be right: the files and folders that the pages for developers name exist.
-    @Test(arguments: ["ARCHITECTURE.md", "CONTRIBUTING.md"]) func mapIsRight(_ page: String) {
-        let folders = [".ci", "Benchmarks/Sources", "Sources", "Tests", "bin", "docs", "findings", "fixtures"]
+    @Test(arguments: ["ARCHITECTURE.md", "CONTRIBUTING.md"])
+    func mapIsRight(_ page: String) {
+        let folders = [
+            ".ci", "Benchmarks/Sources", "Sources", "Tests", "bin", "docs", "findings", "fixtures",
+        ]
         let paths = folders.flatMap { folder in
             ["/\(folder)"]
                 + (FileManager.default.subpaths(atPath: SourceFile.root + "/" + folder) ?? []).map {
                     "/\(folder)/\($0)"
                 }
         }
+
         let known = Set(paths.flatMap { [$0, $0.replacing(".swift", with: "")] })
         for match in SourceFile.text(at: page).matches(of: /`([\w.][\w+.\/-]*)`/) {
             let name = match.1.hasSuffix("/") ? match.1.dropLast() : match.1
-            guard name.contains("/") || name.contains(".swift") || name.contains(/\w\+[A-Z]/) else { continue }
-            expect(known.contains { $0.hasSuffix("/" + name) }, "\(page) names \(name), which does not exist")
+            guard name.contains("/") || name.contains(".swift") || name.contains(/\w\+[A-Z]/) else {
+                continue
+            }
+
+            expect(
+                known.contains { $0.hasSuffix("/" + name) },
+                "\(page) names \(name), which does not exist"
+            )
         }
     }
 
     /// All other files are the same on Linux and macOS: they import LibC.
-    @Test(arguments: SourceFile.all(under: "Sources") + SourceFile.all(under: "Tests")) func platformsDifferInFewFiles(
-        _ file: SourceFile
-    ) {
+    @Test(arguments: SourceFile.all(under: "Sources") + SourceFile.all(under: "Tests"))
+    func platformsDifferInFewFiles(_ file: SourceFile) {
         if file.path.hasPrefix("Sources/LibC/") || file.path.hasPrefix("Sources/FakeConsul/Shell/IO/Platform/") {
             return
         }
+
         let code = file.code
         for name in ["import Glibc", "import Darwin", "canImport(Glibc)", "canImport(Darwin)", "#if os("]
         where code.contains(name) {
@@ -57,24 +80,37 @@ struct ArchitectureTests {
 
     @Test(
         arguments: SourceFile.all(under: "Sources") + SourceFile.all(under: "Tests")
-            + SourceFile.all(under: "Benchmarks")) func filesAreShort(_ file: SourceFile)
-    {
+            + SourceFile.all(under: "Benchmarks")
+    )
+    func filesAreShort(_ file: SourceFile) {
         expect(
-            file.lines.first?.hasPrefix("// SPDX-License-Identifier: MIT") ?? false, "\(file.path) has no licence line")
+            file.lines.first?.hasPrefix("// SPDX-License-Identifier: MIT") ?? false,
+            "\(file.path) has no licence line"
+        )
         expectAtMost(file.lines.count, 400, "\(file.path) has \(file.lines.count) lines; 400 is the most")
+
         // swift-format does not count a comma at the end.
         for (number, line) in file.lines.enumerated()
         where line.count > (line.hasSuffix(",") ? 121 : 120) && !line.holdsLongText {
             Issue.record("\(file.path):\(number + 1) has \(line.count) columns; 120 is the most")
         }
-        for function in file.longFunctions { Issue.record("\(file.path): \(function); 80 lines are the most") }
+
+        for function in file.longFunctions {
+            Issue.record("\(file.path): \(function); 80 lines are the most")
+        }
+
         for marker in ["TO" + "DO", "FIX" + "ME", "XX" + "X "] where file.text.contains(marker) {
             Issue.record("\(file.path) has a \(marker)")
         }
     }
 
     /// The compiler expands these macros again and again, which once took half of the tests' build (Tests/Support).
-    @Test(arguments: SourceFile.all(under: "Tests", in: ["CommandTests", "FakeConsulTests", "ScenariosTests"]))
+    @Test(
+        arguments: SourceFile.all(
+            under: "Tests",
+            in: ["CommandTests", "FakeConsulTests", "ScenariosTests"]
+        )
+    )
     func expensiveMacros_haveCheaperForms(_ file: SourceFile) {
         for name in ["@Suite " + "struct", "#requ" + "ire("] where file.code.contains(name) {
             Issue.record("\(file.path) has \(name)")
@@ -82,7 +118,8 @@ struct ArchitectureTests {
     }
 
     /// The quotient of two durations is a `Double`, which can be just below the whole number.
-    @Test(arguments: SourceFile.all(under: "Sources/Scenarios")) func timesAreIntegers(_ file: SourceFile) {
+    @Test(arguments: SourceFile.all(under: "Sources/Scenarios"))
+    func timesAreIntegers(_ file: SourceFile) {
         for name in ["/ .seconds(", "/ .milliseconds("] where file.code.contains(name) {
             Issue.record("\(file.path) has \(name); use Duration.milliseconds")
         }
@@ -92,14 +129,17 @@ struct ArchitectureTests {
     /// its kin, share those of the resource.
     @Test func everyEndpointHasItsTests() {
         for room in ["Consul/Endpoints", "Mesh"] {
-            let tested = SourceFile.all(under: "Tests/FakeConsulTests/" + room).map { $0.name }.filter {
-                $0.hasSuffix("EndpointTests.swift")
-            }.map { String($0.dropLast("EndpointTests.swift".count)) }
+            let tested = SourceFile.all(under: "Tests/FakeConsulTests/" + room)
+                .map { $0.name }
+                .filter { $0.hasSuffix("EndpointTests.swift") }
+                .map { String($0.dropLast("EndpointTests.swift".count)) }
+
             for file in SourceFile.all(under: "Sources/FakeConsul/" + room) where file.name.hasSuffix("Endpoint.swift")
             {
                 expect(
                     tested.contains { file.name.hasPrefix($0) },
-                    "\(file.path) has no tests in Tests/FakeConsulTests/\(room)")
+                    "\(file.path) has no tests in Tests/FakeConsulTests/\(room)"
+                )
             }
         }
     }
@@ -113,14 +153,16 @@ struct ArchitectureTests {
         ("clusters.md", Stanza(AgentConfiguration.Simulation.self).fields.map { "`\($0.name)`" }),
     ]
 
-    @Test(arguments: lists) func pageIsComplete(_ page: String, _ entries: [String]) {
+    @Test(arguments: lists)
+    func pageIsComplete(_ page: String, _ entries: [String]) {
         let text = SourceFile.text(at: "docs/" + page)
-        for entry in entries where !text.contains(entry) { Issue.record("docs/\(page) does not list \(entry)") }
+        for entry in entries where !text.contains(entry) {
+            Issue.record("docs/\(page) does not list \(entry)")
+        }
     }
 
-    @Test(arguments: ["README.md", "docs/compatibility.md"]) func recordedAnswers_areAsManyAsThePageSays(_ page: String)
-        throws
-    {
+    @Test(arguments: ["README.md", "docs/compatibility.md"])
+    func recordedAnswers_areAsManyAsThePageSays(_ page: String) throws {
         let claim = try require(SourceFile.text(at: page).firstMatch(of: /more than ([\d,]+) recorded answers/))
         let claimed = try require(Int(claim.1.filter { $0 != "," }))
         expectGreaterThan(ContractCase.answerCount(), claimed)

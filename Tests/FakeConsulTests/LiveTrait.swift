@@ -14,9 +14,11 @@ extension Trait where Self == LiveTrait {
 struct LiveTrait: TestTrait, SuiteTrait, TestScoping {
     var isRecursive: Bool { true }
 
-    func provideScope(for test: Test, testCase: Test.Case?, performing function: @Sendable () async throws -> Void)
-        async throws
-    {
+    func provideScope(
+        for test: Test,
+        testCase: Test.Case?,
+        performing function: @Sendable () async throws -> Void
+    ) async throws {
         try await withoutActuallyEscaping(function) { function in
             try await Task(priority: .userInitiated) { try await function() }.value
         }

@@ -15,18 +15,28 @@ struct SourceFile: Sendable, CustomTestStringConvertible {
 
     /// The text without comments and without what stands in string literals.
     var code: String {
-        lines.map { line -> String in
-            var code = ""
-            var inString = false
-            var previous: Character = " "
-            for character in line {
-                if character == "\"" && previous != "\\" { inString.toggle() }
-                if !inString && character == "/" && previous == "/" { return String(code.dropLast()) }
-                if !inString { code.append(character) }
-                previous = character
+        lines
+            .map { line -> String in
+                var code = ""
+                var inString = false
+                var previous: Character = " "
+                for character in line {
+                    if character == "\"" && previous != "\\" {
+                        inString.toggle()
+                    }
+                    if !inString && character == "/" && previous == "/" {
+                        return String(code.dropLast())
+                    }
+                    if !inString {
+                        code.append(character)
+                    }
+
+                    previous = character
+                }
+
+                return code
             }
-            return code
-        }.joined(separator: "\n")
+            .joined(separator: "\n")
     }
 
     /// The functions of more than 80 lines. A function ends at the first line that closes its indentation.
@@ -35,13 +45,23 @@ struct SourceFile: Sendable, CustomTestStringConvertible {
         var found: [String] = []
         for (start, line) in lines.enumerated() {
             let trimmed = line.drop { $0 == " " }
-            guard trimmed.contains("func ") || trimmed.hasPrefix("init("), !trimmed.hasPrefix("//"),
+            guard trimmed.contains("func ") || trimmed.hasPrefix("init("),
+                !trimmed.hasPrefix("//"),
                 trimmed.hasSuffix("{") || trimmed.hasSuffix("(")
-            else { continue }
+            else {
+                continue
+            }
+
             let indent = String(repeating: " ", count: line.count - trimmed.count)
-            guard let end = lines[(start + 1)...].firstIndex(where: { $0 == indent + "}" }) else { continue }
-            if end - start + 1 > 80 { found.append("\(trimmed.prefix(60)) has \(end - start + 1) lines") }
+            guard let end = lines[(start + 1)...].firstIndex(where: { $0 == indent + "}" }) else {
+                continue
+            }
+
+            if end - start + 1 > 80 {
+                found.append("\(trimmed.prefix(60)) has \(end - start + 1) lines")
+            }
         }
+
         return found
     }
 
@@ -53,7 +73,10 @@ struct SourceFile: Sendable, CustomTestStringConvertible {
         let folders = parts?.map { folder + "/" + $0 } ?? [folder]
         return folders.flatMap { folder -> [SourceFile] in
             let names = FileManager.default.enumerator(atPath: root + "/" + folder)?.compactMap { $0 as? String } ?? []
-            return names.filter { $0.hasSuffix(".swift") && !$0.contains(".build") && $0 != "Package.swift" }.sorted()
+            return
+                names
+                .filter { $0.hasSuffix(".swift") && !$0.contains(".build") && $0 != "Package.swift" }
+                .sorted()
                 .map { SourceFile(path: folder + "/" + $0, text: text(at: folder + "/" + $0)) }
         }
     }
@@ -63,12 +86,18 @@ struct SourceFile: Sendable, CustomTestStringConvertible {
     }
 
     /// Where it is in the file system.
-    static func path(of path: String) -> String { root + "/" + path }
+    static func path(of path: String) -> String {
+        root + "/" + path
+    }
 
-    static func exists(_ path: String) -> Bool { FileManager.default.fileExists(atPath: root + "/" + path) }
+    static func exists(_ path: String) -> Bool {
+        FileManager.default.fileExists(atPath: root + "/" + path)
+    }
 }
 
 extension Substring {
     /// Whether the line is little more than a text, which cannot well be broken.
-    var holdsLongText: Bool { firstIndex(of: "\"").map { distance(from: startIndex, to: $0) < 60 } ?? false }
+    var holdsLongText: Bool {
+        firstIndex(of: "\"").map { distance(from: startIndex, to: $0) < 60 } ?? false
+    }
 }

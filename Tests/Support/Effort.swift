@@ -10,14 +10,20 @@ public enum Effort {
     private static let factor = variable("FAKE_CONSUL_EFFORT") ?? 1
     private static let firstSeed = variable("FAKE_CONSUL_SEED") ?? 1
 
-    private static func variable(_ name: String) -> UInt64? { getenv(name).flatMap { UInt64(String(cString: $0)) } }
+    private static func variable(_ name: String) -> UInt64? {
+        getenv(name).flatMap { UInt64(String(cString: $0)) }
+    }
 
     /// True if more than usual is wanted.
     public static var isHigh: Bool { factor > 1 }
 
     /// Returns the number of rounds of a test, which usually has `few`.
-    public static func rounds(_ few: Int) -> Int { few * Int(factor) }
+    public static func rounds(_ few: Int) -> Int {
+        few * Int(factor)
+    }
 
     /// Returns the seeds of a test, which usually has `few`.
-    public static func seeds(_ few: UInt64) -> Range<UInt64> { firstSeed..<firstSeed + few * factor }
+    public static func seeds(_ few: UInt64) -> Range<UInt64> {
+        firstSeed..<firstSeed + few * factor
+    }
 }

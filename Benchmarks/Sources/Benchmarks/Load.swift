@@ -19,30 +19,42 @@ struct Load {
 
     /// Requests a second, over so many seconds.
     func rate(over seconds: Double) -> Double {
-        var sockets = (0..<connections).map { _ in pollfd(fd: Self.connect(to: port), events: Int16(POLLIN), revents: 0)
+        var sockets = (0..<connections).map { _ in
+            pollfd(fd: Self.connect(to: port), events: Int16(POLLIN), revents: 0)
         }
-        defer { for socket in sockets { close(socket.fd) } }
+        defer {
+            for socket in sockets {
+                close(socket.fd)
+            }
+        }
+
         var readers = sockets.map { _ in AnswerReader() }
         var sent = 0
         for socket in sockets {
             Self.send(makeRequest(sent), to: socket.fd)
             sent += 1
         }
+
         let start = Self.now
         var answered = 0
         let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 16, alignment: 16)
         defer { buffer.deallocate() }
+
         while Self.now - start < seconds {
             poll(&sockets, nfds_t(sockets.count), 1000)
             for index in sockets.indices where sockets[index].revents != 0 {
                 let count = read(sockets[index].fd, buffer.baseAddress, buffer.count)
                 precondition(count > 0, "the server closed a connection")
-                guard readers[index].take(UnsafeRawBufferPointer(rebasing: buffer[..<count])) else { continue }
+                guard readers[index].take(UnsafeRawBufferPointer(rebasing: buffer[..<count])) else {
+                    continue
+                }
+
                 answered += 1
                 Self.send(makeRequest(sent), to: sockets[index].fd)
                 sent += 1
             }
         }
+
         return Double(answered) / (Self.now - start)
     }
 
@@ -52,6 +64,7 @@ struct Load {
         #else
         let descriptor = socket(AF_INET, SOCK_STREAM, 0)
         #endif
+
         var address = sockaddr_in()
         address.sin_family = sa_family_t(AF_INET)
         address.sin_port = in_port_t(port).bigEndian
@@ -65,6 +78,7 @@ struct Load {
                 #endif
             }
         }
+
         precondition(result == 0, "cannot connect to port \(port)")
         return descriptor
     }
@@ -96,7 +110,9 @@ struct Reader {
         }
     }
 
-    func stop() { shutdown(descriptor, Int32(SHUT_RDWR)) }
+    func stop() {
+        shutdown(descriptor, Int32(SHUT_RDWR))
+    }
 }
 
 /// Finds the end of one answer: its head says how long its body is.
@@ -113,7 +129,9 @@ struct AnswerReader {
             guard let end = endOfHead() else { return false }
             bodyLeft = contentLength(end) - (head.count - end)
         }
+
         guard bodyLeft == 0 else { return false }
+
         bodyLeft = nil
         head.removeAll(keepingCapacity: true)
         return true
@@ -138,6 +156,7 @@ struct AnswerReader {
             }
             index += 1
         }
+
         return 0
     }
 }

@@ -6,7 +6,11 @@ import Scenarios
 /// The time for a ten-minute scenario with 50 simulated clients, which send about 10,000 requests.
 enum ScenarioSpeed {
     static func run() throws {
-        let scenario = Scenario("The leader dies twice in ten minutes.", servers: 3, lasts: .seconds(580)) {
+        let scenario = Scenario(
+            "The leader dies twice in ten minutes.",
+            servers: 3,
+            lasts: .seconds(580)
+        ) {
             Given(.register("web", instances: 4))
             Scenarios.Load("orders", .writers(10, keys: "orders/", rate: .perMinute(30)))
             Scenarios.Load("audit", .readers(20, keys: "orders/", rate: .perMinute(35)))
@@ -16,6 +20,7 @@ enum ScenarioSpeed {
             Step(at: .seconds(300), .fault(.crash(.leader)), for: .seconds(30))
             Expect("leader elected", within: .seconds(10))
         }
+
         var milliseconds: [Double] = []
         var last = ""
         for seed in 1...15 {
@@ -23,6 +28,7 @@ enum ScenarioSpeed {
             last = "\(try scenario.run(seed: UInt64(seed)))"
             milliseconds.append((Load.now - start) * 1000)
         }
+
         let median = Int(Benchmarks.median(milliseconds).rounded())
         print("a scenario of ten minutes: \(median) ms (median of \(milliseconds.count); wanted: <= 300 ms)\n  \(last)")
     }

@@ -7,16 +7,23 @@ enum Scraping {
     static func run() {
         let counting = SilentWorld(#"telemetry { prometheus_retention_time = "1h" }"#)
         let silent = SilentWorld("telemetry { filter_default = false }")
-        for world in [counting, silent] { world.fill(keys: 10, services: 0) }
+        for world in [counting, silent] {
+            world.fill(keys: 10, services: 0)
+        }
+
         // Turns, so that whatever else the machine does meets both alike.
         let ratios = (0..<999).map { _ in
             let times = [counting, silent].map { world in
                 let start = Load.now
-                for _ in 0..<200 { world.get("/v1/kv/key-5") }
+                for _ in 0..<200 {
+                    world.get("/v1/kv/key-5")
+                }
                 return Load.now - start
             }
+
             return times[0] / times[1]
         }
+
         let ratio = Benchmarks.median(ratios)
         print("KV read with metrics: \(Benchmarks.percent(ratio)) of one without (wanted: at most 103 %)")
 
@@ -27,6 +34,7 @@ enum Scraping {
             counting.get("/v1/agent/metrics?format=prometheus")
             return Load.now - start
         }
+
         let scrape = Double(Int(Benchmarks.median(scrapes) * 1e4)) / 10
         print("scrape with 10,000 services and checks: \(scrape) ms (wanted: at most 50 ms)")
     }

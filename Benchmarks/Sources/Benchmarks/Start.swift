@@ -18,6 +18,7 @@ enum Start {
             milliseconds.append((Load.now - start) * 1000)
             await consul.stop()
         }
+
         let hundredths = Int((Benchmarks.median(milliseconds) * 100).rounded())
         print("in-process start: \(Double(hundredths) / 100) ms (median of \(milliseconds.count); wanted: <= 2 ms)")
         try await runCommand()
@@ -27,10 +28,13 @@ enum Start {
     private static func runCommand() async throws {
         let path =
             CommandLine.arguments[0].split(separator: "/", omittingEmptySubsequences: false).dropLast().joined(
-                separator: "/") + "/fake-consul"
+                separator: "/"
+            ) + "/fake-consul"
+
         guard access(path, X_OK) == 0 else {
             return print("a client command: not measured, because fake-consul is not built")
         }
+
         let consul = try await FakeConsul.start()
         setenv("CONSUL_HTTP_ADDR", consul.address, 1)
         let milliseconds = (0..<50).map { _ in
@@ -43,6 +47,7 @@ enum Start {
             waitpid(process, nil, 0)
             return (Load.now - start) * 1000
         }
+
         await consul.stop()
         let tenths = Int((Benchmarks.median(milliseconds) * 10).rounded())
         print("a client command: \(Double(tenths) / 10) ms (median of \(milliseconds.count); wanted: <= 15 ms)")

@@ -19,20 +19,37 @@ enum Throughput {
         let consul = try await FakeConsul.start(seed: 1)
         await consul.worksAsDeployed()
         await consul.kv.put("bench/key", "a value of some length, as configuration has")
+
         for number in 0..<10 {
             try await consul.register(
-                .init("web", id: "web-\(number)", address: "10.0.0.\(number)", port: 8000 + number, tags: ["v1"]))
+                .init(
+                    "web",
+                    id: "web-\(number)",
+                    address: "10.0.0.\(number)",
+                    port: 8000 + number,
+                    tags: ["v1"]
+                )
+            )
         }
+
         for number in 0..<200 {
             let service =
                 #"{"Node":"other","Address":"10.0.1.1","Service":{"Service":"service-\#(number)","Tags":["v1"]}}"#
             _ = await consul.send("PUT", "/v1/catalog/register", body: Array(service.utf8))
         }
-        for number in 0..<500 { await consul.kv.put("many/key-\(number)", "a value of some length") }
-        let ports = [consul.address, consul.simAddress].compactMap { $0.split(separator: ":").last.flatMap { Int($0) } }
+
+        for number in 0..<500 {
+            await consul.kv.put("many/key-\(number)", "a value of some length")
+        }
+
+        let ports = [consul.address, consul.simAddress].compactMap {
+            $0.split(separator: ":").last.flatMap { Int($0) }
+        }
         guard ports.count == 2 else { return }
+
         var measurements = self.measurements
         var bareRates: [Double] = []
+
         // Turns, so that whatever else the machine does meets all alike.
         for _ in 0..<3 {
             bareRates.append(Load(port: bare.port) { _ in get("/v1/kv/bench/key") }.rate(over: seconds))
@@ -43,6 +60,7 @@ enum Throughput {
                 page?.stop()
             }
         }
+
         print(measurements, base: Benchmarks.median(bareRates))
         await consul.stop()
         bare.stop()
@@ -79,11 +97,13 @@ enum Throughput {
         let padded = Benchmarks.padded
         Swift.print(padded("", 26) + padded("requests/s", 14) + padded("of bare", 10) + "wanted")
         Swift.print(padded("bare responder", 26) + padded(String(Int(base)), 14) + "100 %")
+
         for measurement in measurements {
             let rate = Benchmarks.median(measurement.rates)
             Swift.print(
                 padded(measurement.name, 26) + padded(String(Int(rate)), 14)
-                    + padded(Benchmarks.percent(rate / base), 10) + ">= " + Benchmarks.percent(measurement.least))
+                    + padded(Benchmarks.percent(rate / base), 10) + ">= " + Benchmarks.percent(measurement.least)
+            )
         }
     }
 }

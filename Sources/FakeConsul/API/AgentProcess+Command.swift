@@ -12,7 +12,8 @@ extension AgentProcess {
     ///     status.
     ///   - begin: called when the agents are ready. It calls the closure to start the command.
     package func run(
-        _ command: [String], afterwards conclude: ((Int32) -> Void)? = nil,
+        _ command: [String],
+        afterwards conclude: ((Int32) -> Void)? = nil,
         beginning begin: @escaping (Testbed, _ start: @escaping () -> Void) -> Void = { $1() }
     ) -> Int32 {
         if let refusal = self.begin() {
@@ -20,42 +21,64 @@ extension AgentProcess {
             host.close()
             return 1
         }
+
         log.writesToOutput = false
         loop.add(log)
+
         // An agent that leaves its cluster does not end the run.
         host.onStop = nil
         var child: ChildProcess?
-        let signals = SignalSource([SIGCHLD, SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2], on: loop) { signal in
+        let signals = SignalSource(
+            [SIGCHLD, SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2],
+            on: loop
+        ) { signal in
             guard let running = child else { return self.end(with: 128 + signal) }
-            if signal != SIGCHLD { return running.forward(signal) }
+
+            if signal != SIGCHLD {
+                return running.forward(signal)
+            }
+
             guard let status = running.collectStatus() else { return }
+
             child = nil
-            if let conclude { conclude(status) } else { self.end(with: status) }
+            if let conclude {
+                conclude(status)
+            } else {
+                self.end(with: status)
+            }
         }
+
         host.onFailure = { [unowned self] reason in
             complain(reason)
             child?.forward(SIGTERM)
             end(with: 1)
         }
+
         whenReady { [unowned self] in
             writeReadyFile()
             begin(makeTestbed()) { [unowned self] in
                 do throws(IOError) {
-                    child = try ChildProcess(inForeground: command, environment: host.environmentForPrograms)
+                    child = try ChildProcess(
+                        inForeground: command,
+                        environment: host.environmentForPrograms
+                    )
                 } catch {
                     complain(error.message)
                     end(with: 127)
                 }
             }
         }
+
         let status = run(until: signals)
         if status != 0 && !configuration.simulation.recording.isEmpty {
             complain(
                 "the command ended with status \(status); to see what happened: "
-                    + "fake-consul replay \(configuration.simulation.recording)")
+                    + "fake-consul replay \(configuration.simulation.recording)"
+            )
         } else if status != 0 && configuration.simulation.seed == nil {
             complain("the command ended with status \(status); -sim-seed \(seed) starts the same simulation again")
         }
+
         return status
     }
 
@@ -65,12 +88,18 @@ extension AgentProcess {
             let shell: ChildProcess
             do throws(IOError) {
                 shell = try ChildProcess(
-                    inForeground: ["/bin/sh", "-c", command], environment: host.environmentForPrograms)
-            } catch { return done(error.message) }
+                    inForeground: ["/bin/sh", "-c", command],
+                    environment: host.environmentForPrograms
+                )
+            } catch {
+                return done(error.message)
+            }
+
             shell.collect(on: loop) { [host] status in
                 host.after(.zero) { done(status == 0 ? nil : "the command ended with status \(status)") }
             }
         }
+
         return testbed
     }
 
@@ -83,7 +112,9 @@ extension ChildProcess {
     /// Forwards a signal, unless the command has it already: a terminal sends Ctrl-C to the whole process group.
     fileprivate func forward(_ signal: Int32) {
         let isFromTerminal = [SIGINT, SIGQUIT, SIGHUP].contains(signal) && tcgetpgrp(STDIN_FILENO) == getpgrp()
-        if !isFromTerminal { Self.send(signal, to: id) }
+        if !isFromTerminal {
+            Self.send(signal, to: id)
+        }
     }
 }
 
@@ -98,15 +129,23 @@ extension Replay {
     /// - Parameters:
     ///   - port: the port of the first agent's HTTP API, as in `FakeConsul.start`.
     ///   - ready: gets the agents and the address of the simulation's controls.
-    package func serve(port: Int, ready: ([FakeConsul.AgentInfo], _ simAddress: String) -> Void) throws(IOError) {
+    package func serve(
+        port: Int,
+        ready: ([FakeConsul.AgentInfo], _ simAddress: String) -> Void
+    ) throws(IOError) {
         let loop = EventLoop()
         let host = Host(loop: loop, plan: plan, world: world)
         defer { host.close() }
         let agents = try FakeConsul.listen(host, AgentConfiguration.Simulation(), port: port)
+
         for agent in world.cluster.agents where world.cluster.links[agent.machine] == .dead {
             host.refuseConnections(to: agent.number, because: .process)
         }
-        for agent in world.refusingAgents.sorted() { host.refuseConnections(to: agent, because: .wire) }
+
+        for agent in world.refusingAgents.sorted() {
+            host.refuseConnections(to: agent, because: .wire)
+        }
+
         let signals = SignalSource([SIGINT, SIGTERM], on: loop) { _ in loop.stop() }
         ready(agents, host.simAddress)
         loop.run()

@@ -12,10 +12,15 @@ extension AgentProcess {
                 let descriptor = try Files.open(path, O_WRONLY | O_CREAT | O_TRUNC, mode: 0o666)
                 defer { closeDescriptor(descriptor) }
                 try Files.write(descriptor, Array("\(getpid())".utf8), path)
-            } catch { throw IOError("Could not open pid file: \(error.message)") }
+            } catch {
+                throw IOError("Could not open pid file: \(error.message)")
+            }
         }
+
         keepServerMetadata()
-        if configuration.agent.autoReload { followFiles(after: fileStamps) }
+        if configuration.agent.autoReload {
+            followFiles(after: fileStamps)
+        }
     }
 
     /// The configuration files and certificates, with the marks that tell whether they have changed.
@@ -30,7 +35,9 @@ extension AgentProcess {
         loop.schedule(after: .seconds(1)) { [weak self] in
             guard let self else { return }
             let stamps = fileStamps
-            if hasChanged && stamps == seen { _ = reloadConfiguration() }
+            if hasChanged && stamps == seen {
+                _ = reloadConfiguration()
+            }
             followFiles(after: stamps, hasChanged: stamps != seen)
         }
     }
@@ -54,16 +61,24 @@ extension AgentProcess {
         case command([String])
         /// An HTTP server, which gets the news as the body of a request.
         case http(
-            url: String, method: String, headers: [(name: String, values: [String])], timeout: Duration, verifies: Bool)
+            url: String,
+            method: String,
+            headers: [(name: String, values: [String])],
+            timeout: Duration,
+            verifies: Bool
+        )
     }
 
     /// Starts the watches of a configuration in place of those that run.
     func startWatches(_ configuration: AgentConfiguration) throws {
         stopWatches.take()?()
-        if configuration.watches.isEmpty { return }
+        if configuration.watches.isEmpty {
+            return
+        }
         if configuration.addresses.http.isEmpty && configuration.addresses.https.isEmpty {
             throw FormatError("watch plans require an HTTP or HTTPS endpoint")
         }
+
         stopWatches = try watching?(self, configuration.watches)
     }
 
@@ -71,12 +86,15 @@ extension AgentProcess {
     ///
     /// - Parameter answer: called once, with the status and the index 0 if there was no answer.
     package func ask(
-        _ target: String, token: String, answer: @escaping (_ status: Int, _ index: UInt64, _ text: String) -> Void
+        _ target: String,
+        token: String,
+        answer: @escaping (_ status: Int, _ index: UInt64, _ text: String) -> Void
     ) {
         let headers = token.isEmpty ? [] : [(name: "X-Consul-Token", value: token)]
         guard let request = Request(method: "GET", target: target, headers: headers, body: []) else {
             return answer(0, 0, "invalid URL \(target)")
         }
+
         host.send(request) { response in
             let index = response?.headers[.consulIndex].flatMap { UInt64($0) } ?? 0
             answer(response?.status.code ?? 0, index, response.map { GoText.string($0.body) } ?? "EOF")
@@ -88,37 +106,60 @@ extension AgentProcess {
 
     package var now: Instant { loop.clock.now }
 
-    package func schedule(after delay: Duration, _ action: @escaping () -> Void) { loop.schedule(after: delay, action) }
+    package func schedule(after delay: Duration, _ action: @escaping () -> Void) {
+        loop.schedule(after: delay, action)
+    }
 
-    package func report(_ words: String, isWarning: Bool = false) { say(isWarning ? .warn : .error, words) }
+    package func report(_ words: String, isWarning: Bool = false) {
+        say(isWarning ? .warn : .error, words)
+    }
 
     /// Runs a watch's handler, and writes its failure and its output to the agent's log.
-    package func handle(_ news: String, index: UInt64, with handler: WatchHandler, then done: @escaping () -> Void) {
+    package func handle(
+        _ news: String,
+        index: UInt64,
+        with handler: WatchHandler,
+        then done: @escaping () -> Void
+    ) {
         let request: ProbeRequest
         var file: String?
         switch handler {
         case .command(let arguments):
             // A file, as a pipe would block when it is full. The shell opens it.
             let path = "\(Environment["TMPDIR"] ?? "/tmp")/consul-watch-\(UInt64.random(in: 0 ... .max))"
-            do throws(IOError) { try Files.replace(path, with: Array(news.utf8), syncs: false) } catch {
+            do throws(IOError) {
+                try Files.replace(path, with: Array(news.utf8), syncs: false)
+            } catch {
                 say(.error, "Failed to setup watch", ["error": error.message])
                 return loop.later(done)
             }
+
             file = path
             let script = "CONSUL_INDEX=\(index); export CONSUL_INDEX; exec \"$@\" < \"$0\""
+
             // Consul's handlers have no time limit.
             request = ProbeRequest(
-                kind: .script(arguments: ["/bin/sh", "-c", script, path] + arguments), timeout: .seconds(1 << 30))
+                kind: .script(arguments: ["/bin/sh", "-c", script, path] + arguments),
+                timeout: .seconds(1 << 30)
+            )
         case .http(let url, let method, let headers, let timeout, let verifies):
             let own = [("Content-Type", ["application/json"]), ("X-Consul-Index", ["\(index)"])] + headers
             let probe = HTTPProbe(
-                url: url, method: method, headers: own.map { HTTPProbeHeader(name: $0.0, values: $0.1) }, body: news,
-                tls: ProbeTLS(skipsVerification: !verifies))
+                url: url,
+                method: method,
+                headers: own.map { HTTPProbeHeader(name: $0.0, values: $0.1) },
+                body: news,
+                tls: ProbeTLS(skipsVerification: !verifies)
+            )
             request = ProbeRequest(kind: .http(probe), timeout: timeout)
         }
+
         lastHandler += 1
         handlers.start(request, as: ProbeID(lastHandler)) { [unowned self] result in
-            if let file { try? Files.remove(file) }
+            if let file {
+                try? Files.remove(file)
+            }
+
             let isFine = result.status == .passing
             let words = isFine ? "watch handler output" : "Failed to run watch handler"
             say(isFine ? .debug : .error, words, ["watch_handler": handler.name, "output": result.output])
@@ -149,13 +190,20 @@ extension DataDirectory {
     /// minute before it ends.
     func checkLastSeen(_ settings: AgentConfiguration.ServerMode, now: Instant) throws(IOError) {
         guard let bytes = try Files.read(metadataPath) else { return }
-        guard case .number(let text)? = JSONValue.reading(bytes)?["last_seen_unix"], let seen = Int64(text) else {
+        guard case .number(let text)? = JSONValue.reading(bytes)?["last_seen_unix"],
+            let seen = Int64(text)
+        else {
             throw IOError("error reading server metadata: no last_seen_unix in \(metadataPath)")
         }
-        if Duration.seconds(now.seconds - seen) <= settings.rejoinAgeMax { return }
+
+        if Duration.seconds(now.seconds - seen) <= settings.rejoinAgeMax {
+            return
+        }
+
         throw IOError(
             "refusing to rejoin cluster because server has been offline for more than the configured "
-                + "server_rejoin_age_max (\(GoDuration.format(settings.rejoinAgeMax))) - consider wiping your data dir")
+                + "server_rejoin_age_max (\(GoDuration.format(settings.rejoinAgeMax))) - consider wiping your data dir"
+        )
     }
 }
 

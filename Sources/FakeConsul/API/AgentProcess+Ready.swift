@@ -9,7 +9,9 @@ extension AgentProcess {
     /// paused or cold.
     func whenReady(_ body: @escaping () -> Void) {
         let settings = configuration.simulation
-        if settings.startsPaused || settings.startsCold || host.hasLeaders { return body() }
+        if settings.startsPaused || settings.startsCold || host.hasLeaders {
+            return body()
+        }
         loop.schedule(after: Self.pause) { [weak self] in self?.whenReady(body) }
     }
 
@@ -24,8 +26,13 @@ extension AgentProcess {
 
     func writeReadyFile() {
         let path = configuration.simulation.readyFile
-        if path.isEmpty { return }
-        do throws(IOError) { try Files.replace(path, with: host.readyFile + [0x0a], syncs: false, mode: 0o644) } catch {
+        if path.isEmpty {
+            return
+        }
+
+        do throws(IOError) {
+            try Files.replace(path, with: host.readyFile + [0x0a], syncs: false, mode: 0o644)
+        } catch {
             say(.error, Self.explanation(ofReadyFile: error))
             end(with: 1)
         }
@@ -35,7 +42,10 @@ extension AgentProcess {
     static func checkReadyFile(of configuration: AgentConfiguration) throws(FakeConsul.StartError) {
         let path = configuration.simulation.readyFile
         guard !path.isEmpty else { return }
-        do throws(IOError) { try Files.requireReplaceable(path) } catch {
+
+        do throws(IOError) {
+            try Files.requireReplaceable(path)
+        } catch {
             throw FakeConsul.StartError(explanation(ofReadyFile: error))
         }
     }
@@ -49,29 +59,40 @@ extension Host {
     /// Returns the running agent that leads a datacenter. If several believe to lead, returns that of the latest term.
     func leader(of datacenter: String) -> Agent? {
         let cluster = world.cluster
-        return cluster.agents.filter {
-            $0.isLeader && $0.identity.datacenter == datacenter && cluster.links[$0.machine] == .running
-        }.max { $0.server?.raft.term ?? 0 < $1.server?.raft.term ?? 0 }
+        return cluster.agents
+            .filter { $0.isLeader && $0.identity.datacenter == datacenter && cluster.links[$0.machine] == .running }
+            .max { $0.server?.raft.term ?? 0 < $1.server?.raft.term ?? 0 }
     }
 
-    var hasLeaders: Bool { Set(plan.electors.map(\.identity.datacenter)).allSatisfy { leader(of: $0) != nil } }
+    var hasLeaders: Bool {
+        Set(plan.electors.map(\.identity.datacenter)).allSatisfy { leader(of: $0) != nil }
+    }
 
     /// The names of the datacenters, in the order of their first agents.
     var datacenters: [String] { plan.agents.map(\.identity.datacenter).unique }
 
     var readyFile: [UInt8] {
-        let leaders = datacenters.map { (name: $0, address: leader(of: $0)?.identity.serverAddress ?? "") }
+        let leaders = datacenters.map {
+            (name: $0, address: leader(of: $0)?.identity.serverAddress ?? "")
+        }
         let file: JSONMembers = [
             "agents": plan.agents.indices.filter { !silentAgents.contains($0) }.map(describe),
-            "instances": world.cluster.instanceStates.map(describe), "sim_addr": simAddress,
+            "instances": world.cluster.instanceStates.map(describe),
+            "sim_addr": simAddress,
             "leader": leaders.first?.address ?? "",
             "leaders": JSONValue.object(leaders.map { ($0.name, .string($0.address)) }),
         ]
+
         return Array(file.document.orderedJSON.utf8)
     }
 
     private func describe(_ instance: InstanceState) -> JSONMembers {
-        ["name": instance.name, "service": instance.service, "address": instance.address, "agent": instance.agent]
+        [
+            "name": instance.name,
+            "service": instance.service,
+            "address": instance.address,
+            "agent": instance.agent,
+        ]
     }
 
     /// Returns the text that the process prints before its log: a line for each agent, without a line break at the end.
@@ -87,25 +108,33 @@ extension Host {
             let ports = "HTTP: \(http.isEmpty ? "none" : http)\(https.isEmpty ? "" : ", HTTPS: " + https)\(dns)"
             lines.append((plan.name, "\(place) (\(ports))"))
         }
+
         for group in groups {
             let first = group.agents.prefix { !" ,".contains($0) }
             let hint =
                 group.http.isEmpty ? "no ports yet: `fake-consul sim listen \(first)`" : "HTTP: \(group.http) ..."
             lines.append((group.agents, "\(group.count) clients in '\(group.datacenter)' (\(hint))"))
         }
-        let body = lines.map { "    " + AgentConfiguration.aligned($0.0) + ": " + $0.1 }.joined(separator: "\n")
+
+        let body =
+            lines
+            .map { "    " + AgentConfiguration.aligned($0.0) + ": " + $0.1 }
+            .joined(separator: "\n")
+
         return "==> Starting a simulated Consul cluster...\n" + body + "\n" + bannerEnd
     }
 
     /// A line for each service that has instances: `web: 5 instances, 127.64.0.1:8080 to 127.64.0.5:8080`.
     private var instanceLines: String {
         let instances = world.cluster.instances
-        return plan.agents[0].configuration.simulation.instances.map { group in
-            let own = instances.of(group.service).map(\.location)
-            let places = own.count > 1 ? "\(own[0]) to \(own[own.count - 1])" : own[0]
-            let words = "\(own.count) instance\(own.count > 1 ? "s" : ""), \(places)"
-            return "    " + AgentConfiguration.aligned(group.service) + ": " + words + "\n"
-        }.joined()
+        return plan.agents[0].configuration.simulation.instances
+            .map { group in
+                let own = instances.of(group.service).map(\.location)
+                let places = own.count > 1 ? "\(own[0]) to \(own[own.count - 1])" : own[0]
+                let words = "\(own.count) instance\(own.count > 1 ? "s" : ""), \(places)"
+                return "    " + AgentConfiguration.aligned(group.service) + ": " + words + "\n"
+            }
+            .joined()
     }
 
     /// The line that names the `raft_multiplier`; empty for a lone client agent, which holds no elections.
@@ -126,6 +155,7 @@ extension Host {
             ? "Port \(port) is taken, perhaps by another simulation. "
                 + "So in another shell, tell `fake-consul sim` to use this one:"
             : "Or use `fake-consul sim` in another shell:"
+
         return timingLine + instanceLines + """
             ==>\u{20}
             ==> Watch and break this simulation at http://\(simAddress)

@@ -32,8 +32,11 @@ package final class AgentProcess {
     ///   - watching: runs the configuration's watches.
     ///   - reload: reads the configuration again, for SIGHUP.
     package init(
-        _ configuration: AgentConfiguration, warnings: [String] = [], scenarios: ScenarioShelf? = nil,
-        configurationPaths: [String] = [], watching: WatchStarter? = nil,
+        _ configuration: AgentConfiguration,
+        warnings: [String] = [],
+        scenarios: ScenarioShelf? = nil,
+        configurationPaths: [String] = [],
+        watching: WatchStarter? = nil,
         reload: @escaping () throws -> AgentConfiguration
     ) throws(FakeConsul.StartError) {
         try Self.checkReadyFile(of: configuration)
@@ -44,30 +47,45 @@ package final class AgentProcess {
         self.watching = watching
         seed = configuration.simulation.seed ?? SystemRandomNumberGenerator.seed()
         cluster = ClusterPlan(configuration, seed: seed)
+
         do throws(IOError) {
             host = try Self.makeHost(configuration, cluster, seed: seed, on: loop)
             log = try ProcessLog(of: host, configuration)
             try host.openTLS(configuration)
-        } catch { throw FakeConsul.StartError(error.message) }
+        } catch {
+            throw FakeConsul.StartError(error.message)
+        }
+
         do throws(IOError) {
             try listen()
             try host.startSharing(configuration)
-        } catch { throw FakeConsul.StartError("Failed to start listeners: \(error.message)") }
+        } catch {
+            throw FakeConsul.StartError("Failed to start listeners: \(error.message)")
+        }
+
         host.startAuditAndMetrics(configuration)
         host.scenarios = scenarios
         host.onFailure = { [unowned self] reason in
             say(.error, reason)
             end(with: 1)
         }
+
         host.onReload = { [unowned self] in reloadConfiguration(of: $0) }
         // If a client made the agent leave, its answer is sent before the process ends.
         host.onStop = { [unowned self] status in loop.later { [unowned self] in end(with: status) } }
-        for warning in warnings { say(.warn, warning) }
+
+        for warning in warnings {
+            say(.warn, warning)
+        }
+
         warnOfForeignFiles()
     }
 
     private static func makeHost(
-        _ configuration: AgentConfiguration, _ cluster: ClusterPlan, seed: UInt64, on loop: EventLoop
+        _ configuration: AgentConfiguration,
+        _ cluster: ClusterPlan,
+        seed: UInt64,
+        on loop: EventLoop
     ) throws(IOError) -> Host {
         var nodeIDs: [String] = []
         var directories: [Int: DataDirectory] = [:]
@@ -79,22 +97,30 @@ package final class AgentProcess {
                 nodeIDs.append(newID)
                 continue
             }
+
             let directory = try DataDirectory(path)
             nodeIDs.append(try directory.nodeID(orNew: { newID }))
             directories[member.number] = directory
         }
+
         var plan = WorldPlan(configuration, seed: seed, nodeIDs: nodeIDs)
         for index in plan.agents.indices {
             guard let directory = directories[index] else { continue }
+
             if plan.agents[index].identity.isServer {
                 try directory.checkLastSeen(configuration.server, now: loop.clock.now)
                 plan.agents[index].durable = try directory.openRaft()
             }
+
             plan.agents[index].registrations = try directory.registrations()
-            if plan.agents[index].identity.isServer { try directory.ingestPeersFile(into: &plan.agents[index]) }
+            if plan.agents[index].identity.isServer {
+                try directory.ingestPeersFile(into: &plan.agents[index])
+            }
         }
+
         plan.meetsProcesses = plan.agents.count == 1 && !plan.hasInstances
         plan.recording = try RecordingFile.open(configuration.simulation)
+
         // With `-dev`, Consul looks for an administrator's files in the working directory.
         return Host(loop: loop, plan: plan, directories: directories, administratorFolder: ".")
     }
@@ -103,7 +129,9 @@ package final class AgentProcess {
     private func warnOfForeignFiles() {
         for agent in host.plan.agents.indices {
             let files = host.directories[agent]?.foreignFiles ?? []
-            if files.isEmpty { continue }
+            if files.isEmpty {
+                continue
+            }
             let message = "The data directory has the state of a real Consul. It is neither read nor changed"
             say(.warn, message, ["files": files.joined(separator: " ")], at: agent)
         }
@@ -111,16 +139,27 @@ package final class AgentProcess {
 
     private func listen() throws(IOError) {
         let sockets = configuration.addresses.unixSocket
-        let permissions = UnixSocketPermissions(user: sockets.user, group: sockets.group, mode: sockets.mode)
+        let permissions = UnixSocketPermissions(
+            user: sockets.user,
+            group: sockets.group,
+            mode: sockets.mode
+        )
+
         try host.listen { [unowned host] (agent) throws(IOError) in
             let configuration = host.plan.agents[agent].configuration
             func usable(_ list: [ConfiguredAddress]) -> [ListenAddress] {
                 list.compactMap { ListenAddress($0, sockets: permissions) }
             }
+
             try host.listen(
-                to: usable(configuration.addresses.http), secure: usable(configuration.addresses.https), of: agent)
+                to: usable(configuration.addresses.http),
+                secure: usable(configuration.addresses.https),
+                of: agent
+            )
+
             try host.listenForDNS(at: usable(configuration.addresses.dns), of: agent)
         }
+
         try host.listenForCalls()
         try host.listenForControl(configuration.simulation, httpPort: configuration.ports.http)
         configuration.identity.nodeID = host.plan.agents[0].identity.nodeID
@@ -131,7 +170,11 @@ package final class AgentProcess {
 
     /// Replaces port 0 with the port that the system chose.
     private static func settle(_ port: inout Int, by served: [String]) {
-        guard port == 0, let found = served.first?.split(separator: ":").last.flatMap({ Int($0) }) else { return }
+        guard port == 0,
+            let found = served.first?.split(separator: ":").last.flatMap({ Int($0) })
+        else {
+            return
+        }
         port = found
     }
 
@@ -141,6 +184,7 @@ package final class AgentProcess {
     package func run() -> Int32 {
         let banner = cluster.isLone ? configuration.banner(ending: host.bannerEnd) : host.banner(seed: seed)
         _ = try? Files.write(STDOUT_FILENO, Array((banner + "\n").utf8), "stdout")
+
         if let refusal = begin() {
             log.forget()
             say(.error, "Error starting agent", ["error": refusal])
@@ -148,6 +192,7 @@ package final class AgentProcess {
             host.close()
             return 1
         }
+
         loop.add(log)
         let handled = [SIGINT, SIGTERM, SIGHUP, SIGUSR1, SIGUSR2]
         let signals = SignalSource(handled, on: loop) { [unowned self] in received($0) }
@@ -157,26 +202,41 @@ package final class AgentProcess {
 
     /// Starts what runs beside the agents. Returns the reason if the configuration does not allow that.
     func begin() -> String? {
-        if let refusal = configuration.startRefusal ?? host.ownAgents.first?.local.refusedDefinition { return refusal }
+        if let refusal = configuration.startRefusal ?? host.ownAgents.first?.local.refusedDefinition {
+            return refusal
+        }
+
         do {
             try startWatches(configuration)
             try attendFiles()
             return nil
-        } catch { return Self.words(of: error) }
+        } catch {
+            return Self.words(of: error)
+        }
     }
 
-    private static func words(of error: any Error) -> String { (error as? FormatError)?.message ?? "\(error)" }
+    private static func words(of error: any Error) -> String {
+        (error as? FormatError)?.message ?? "\(error)"
+    }
 
     func run(until signals: SignalSource) -> Int32 {
         loop.run()
-        if !configuration.identity.pidFile.isEmpty { try? Files.remove(configuration.identity.pidFile) }
+        if !configuration.identity.pidFile.isEmpty {
+            try? Files.remove(configuration.identity.pidFile)
+        }
+
         log.flush()
         signals.close()
         host.close()
         return exitStatus
     }
 
-    func say(_ level: LogLevel, _ message: String, _ values: KeyValuePairs<String, String> = [:], at agent: Int = 0) {
+    func say(
+        _ level: LogLevel,
+        _ message: String,
+        _ values: KeyValuePairs<String, String> = [:],
+        at agent: Int = 0
+    ) {
         host.say(level, message, values, at: agent)
     }
 
@@ -184,16 +244,27 @@ package final class AgentProcess {
 
     private func received(_ signal: Int32) {
         // Go programs ignore SIGUSR2.
-        if signal == SIGUSR1 || signal == SIGUSR2 { return signal == SIGUSR1 ? printMetrics() : () }
+        if signal == SIGUSR1 || signal == SIGUSR2 {
+            return signal == SIGUSR1 ? printMetrics() : ()
+        }
+
         say(.info, "Caught", ["signal": Self.name(of: signal)])
-        if signal == SIGHUP { return _ = reloadConfiguration() }
+        if signal == SIGHUP {
+            return _ = reloadConfiguration()
+        }
+
         if isLeaving {
             say(.info, "Caught second signal, Exiting", ["signal": Self.name(of: signal)])
             return shutDown(status: 1)
         }
+
         let leave = configuration.leave
         let isGraceful = signal == SIGINT ? !leave.skipOnInterrupt : leave.onTerminate
-        say(.info, isGraceful ? "Gracefully shutting down agent..." : "Graceful shutdown disabled. Exiting")
+        say(
+            .info,
+            isGraceful ? "Gracefully shutting down agent..." : "Graceful shutdown disabled. Exiting"
+        )
+
         if isGraceful, host.leaveCluster() {
             isLeaving = true
             loop.schedule(after: Cluster.gracefulTimeout) { [weak self] in
@@ -202,8 +273,12 @@ package final class AgentProcess {
             }
             return
         }
+
         // Without other processes, there is nobody to tell about the leave.
-        if isGraceful { say(.info, "Graceful exit completed") }
+        if isGraceful {
+            say(.info, "Graceful exit completed")
+        }
+
         shutDown(status: isGraceful ? 0 : 1)
     }
 
@@ -224,12 +299,15 @@ package final class AgentProcess {
             let summary = host.world.cluster.metricsSummary(of: agent)
             lines += summary.lines(since: agent.startedAt).map { name + $0 + "\n" }
         }
+
         _ = try? Files.write(STDERR_FILENO, Array(lines.joined().utf8), "stderr")
     }
 
     /// Stops the loop, so that `run` returns the status.
     package func end(with status: Int32) {
-        if isReady { notifier?.tell(.stopping) }
+        if isReady {
+            notifier?.tell(.stopping)
+        }
         exitStatus = status
         loop.stop()
     }
@@ -247,33 +325,55 @@ package final class AgentProcess {
     /// Reads the configuration again, for one agent or for all running ones. After an error, which is logged and
     /// returned, nothing changes.
     func reloadConfiguration(of agent: Int? = nil) -> String? {
-        if isReady { notifier?.tell(.reloading) }
-        defer { if isReady { notifier?.tell(.ready) } }
+        if isReady {
+            notifier?.tell(.reloading)
+        }
+        defer {
+            if isReady {
+                notifier?.tell(.ready)
+            }
+        }
+
         let members = cluster.members.filter {
             agent.map { [number = $0.number] in $0 == number } ?? !host.refusesConnections(to: $0.number)
         }
-        for member in members { say(.info, "Reloading configuration...", at: member.number) }
+        for member in members {
+            say(.info, "Reloading configuration...", at: member.number)
+        }
+
         do {
             let new = try reload()
-            do throws(IOError) { try host.tls?.reload(new.tls.https) } catch {
+            do throws(IOError) {
+                try host.tls?.reload(new.tls.https)
+            } catch {
                 throw FormatError("Failed reloading tls configuration: \(error.message)")
             }
+
             for member in members {
                 let own = cluster.configuration(of: member, from: new)
-                do throws(IOError) { try host.reload(member.number, with: own) } catch {
+                do throws(IOError) {
+                    try host.reload(member.number, with: own)
+                } catch {
                     throw FormatError("Failed reloading services: \(error.message)")
                 }
+
                 if let refusal = host.ownAgent(member.number).local.refusedDefinition {
                     throw FormatError("Failed reloading services: \(refusal)")
                 }
             }
-            do { try startWatches(new) } catch {
+
+            do {
+                try startWatches(new)
+            } catch {
                 throw FormatError("Failed reloading watches: \(Self.words(of: error))")
             }
+
             return nil
         } catch {
             let words = Self.words(of: error)
-            for member in members { say(.error, "Reload config failed", ["error": words], at: member.number) }
+            for member in members {
+                say(.error, "Reload config failed", ["error": words], at: member.number)
+            }
             return words
         }
     }

@@ -15,7 +15,9 @@ extension FakeConsul {
         }
 
         /// Makes a datacenter with servers only.
-        public init(integerLiteral servers: Int) { self.init(servers: servers) }
+        public init(integerLiteral servers: Int) {
+            self.init(servers: servers)
+        }
     }
 
     /// The name and addresses of an agent.
@@ -52,9 +54,13 @@ extension FakeConsul {
 
         /// The URL of the agent's HTTP API, `http://127.0.0.1:PORT`. Traps if it does not listen yet.
         public var url: String {
-            precondition(!address.isEmpty, "\(name) has no port yet: call `try await consul.listen(at: \"\(name)\")`")
+            precondition(
+                !address.isEmpty,
+                "\(name) has no port yet: call `try await consul.listen(at: \"\(name)\")`"
+            )
             return "http://" + address
         }
+
         /// The URL of the agent's HTTPS API, `https://127.0.0.1:PORT`; nil if it has none.
         public var httpsURL: String? { httpsAddress.map { "https://" + $0 } }
     }
@@ -98,8 +104,12 @@ extension FakeConsul {
         public var kv: KV { KV(agent: self) }
 
         /// Sends a request to the agent without a socket and returns the answer: see `FakeConsul.send`.
-        @discardableResult public func send(
-            _ method: String, _ target: String, headers: [(name: String, value: String)] = [], body: [UInt8] = []
+        @discardableResult
+        public func send(
+            _ method: String,
+            _ target: String,
+            headers: [(name: String, value: String)] = [],
+            body: [UInt8] = []
         ) async -> HTTPAnswer {
             await consul.send(method, target, headers: withToken(headers), body: body, toAgent: number)
         }
@@ -107,19 +117,24 @@ extension FakeConsul {
         /// Sends a request that never blocks. If it needs virtual time, a paused clock advances.
         ///
         /// A failed read is retried for a while, because the agent may not know yet that its leader is gone.
-        @discardableResult func ask(_ method: String, _ target: String, body: [UInt8] = []) async -> HTTPAnswer {
+        @discardableResult
+        func ask(_ method: String, _ target: String, body: [UInt8] = []) async -> HTTPAnswer {
             var answer = await consul.hurrying { await send(method, target, body: body) }
             guard method == "GET", answer.status >= 500 else { return answer }
+
             try? await consul.wait(within: .seconds(15)) {
                 answer = await send(method, target, body: body)
                 return answer.status < 500
             }
+
             return answer
         }
 
         private func withToken(_ headers: [(name: String, value: String)]) -> [(name: String, value: String)] {
             let name = HTTPHeader.consulToken.name
-            if token.isEmpty || headers.contains(where: { $0.name.equalsIgnoringASCIICase(name) }) { return headers }
+            if token.isEmpty || headers.contains(where: { $0.name.equalsIgnoringASCIICase(name) }) {
+                return headers
+            }
             return headers + [(name, token)]
         }
     }
@@ -142,10 +157,17 @@ extension FakeConsul {
     /// ```
     ///
     /// - Throws: `StartError` if the process may not open more files.
-    @discardableResult public func listen(at name: String) throws(StartError) -> Agent {
+    @discardableResult
+    public func listen(at name: String) throws(StartError) -> Agent {
         let number = agent(name).number
         guard let host else { throw StartError("the simulation was stopped") }
-        do throws(IOError) { try host.listen(asked: number) } catch { throw StartError(error.message) }
+
+        do throws(IOError) {
+            try host.listen(asked: number)
+        } catch {
+            throw StartError(error.message)
+        }
+
         knownAgents { $0[number] = AgentInfo(number, of: host) }
         return agent(name)
     }
@@ -155,14 +177,18 @@ extension FakeConsul {
 
     /// Returns the URL of an agent's HTTP API, `http://127.0.0.1:PORT`, or nil if there is no agent with this name.
     /// Traps if the agent does not listen yet.
-    public nonisolated func url(of agent: String) -> String? { agents.first { $0.name == agent }?.url }
+    public nonisolated func url(of agent: String) -> String? {
+        agents.first { $0.name == agent }?.url
+    }
 
     /// The name of the first datacenter's leader, or nil. If two servers believe to lead, as in a partition, this is
     /// the one with the later term.
     public var leader: String? { agents.first.flatMap { leader(of: $0.datacenter) } }
 
     /// Returns the name of a datacenter's leader, or nil.
-    public func leader(of datacenter: String) -> String? { host?.leader(of: datacenter).map { agents[$0.number].name } }
+    public func leader(of datacenter: String) -> String? {
+        host?.leader(of: datacenter).map { agents[$0.number].name }
+    }
 
     /// The service instances: where they answer, whether they are alive, and how often they were called.
     ///
@@ -177,7 +203,9 @@ extension FakeConsul {
     public var instances: [InstanceState] { host?.change(as: nil) { $0.cluster.instanceStates } ?? [] }
 
     /// The state of a health check.
-    public enum Health: String, Sendable { case passing, warning, critical }
+    public enum Health: String, Sendable {
+        case passing, warning, critical
+    }
 
     /// A service to register. It has a TTL check, whose state the test controls with `setCheck`.
     public struct Service: Sendable {
@@ -198,8 +226,13 @@ extension FakeConsul {
 
         /// Makes a service to register.
         public init(
-            _ name: String, id: String = "", address: String = "", port: Int = 0, tags: [String] = [],
-            meta: [String: String] = [:], health: Health? = .passing
+            _ name: String,
+            id: String = "",
+            address: String = "",
+            port: Int = 0,
+            tags: [String] = [],
+            meta: [String: String] = [:],
+            health: Health? = .passing
         ) {
             self.name = name
             self.id = id.isEmpty ? name : id
@@ -217,10 +250,14 @@ extension FakeConsul {
     /// Registers a service with the first agent.
     ///
     /// - Throws: `Refusal` with Consul's own message if the agent refuses it.
-    public func register(_ service: Service) async throws(Refusal) { try await first.register(service) }
+    public func register(_ service: Service) async throws(Refusal) {
+        try await first.register(service)
+    }
 
     /// Removes a service and its checks from the first agent.
-    public func deregister(service id: String) async throws(Refusal) { try await first.deregister(service: id) }
+    public func deregister(service id: String) async throws(Refusal) {
+        try await first.deregister(service: id)
+    }
 
     /// Sets the state of a TTL check on the first agent. A check from `register` keeps it for 24 hours of virtual time.
     public func setCheck(_ id: String, _ health: Health, output: String = "") async throws(Refusal) {
@@ -256,25 +293,36 @@ extension FakeConsul.Agent {
     }
 
     /// Sets the state of a TTL check on the agent. A check from `register` keeps it for 24 hours of virtual time.
-    public func setCheck(_ id: String, _ health: FakeConsul.Health, output: String = "") async throws(FakeConsul
-        .Refusal)
-    {
+    public func setCheck(
+        _ id: String,
+        _ health: FakeConsul.Health,
+        output: String = ""
+    ) async throws(FakeConsul.Refusal) {
         let body: JSONMembers = ["Status": health.rawValue, "Output": output]
         try await put("/v1/agent/check/update/" + PercentEncoding.encodePath(id), body.document)
     }
 
     private func put(_ target: String, _ body: JSONValue?) async throws(FakeConsul.Refusal) {
         let answer = await ask("PUT", target, body: Array((body?.orderedJSON ?? "").utf8))
-        if answer.status != 200 { throw FakeConsul.Refusal(status: answer.status, description: answer.text) }
+        if answer.status != 200 {
+            throw FakeConsul.Refusal(status: answer.status, description: answer.text)
+        }
     }
 }
 
 extension FakeConsul.Service {
     fileprivate var json: JSONValue {
         let service: JSONMembers = [
-            "ID": id, "Name": name, "Address": address, "Port": port, "Tags": tags, "Meta": meta,
+            "ID": id,
+            "Name": name,
+            "Address": address,
+            "Port": port,
+            "Tags": tags,
+            "Meta": meta,
         ]
+
         guard let health else { return service.document }
+
         let check: JSONMembers = ["TTL": "24h", "Status": health.rawValue]
         return .object(service.document.members + [("Check", check.document)])
     }

@@ -10,28 +10,35 @@ extension FakeConsul {
     ///
     /// - Parameter lifetime: the virtual time after which the fault ends by itself; nil if it lasts until it is undone.
     /// - Throws: `FaultRefusal` if the fault is impossible. Then nothing has changed.
-    @discardableResult public func inject(_ fault: Fault, for lifetime: Duration? = nil) throws(FaultRefusal)
-        -> FaultHandle
-    {
+    @discardableResult
+    public func inject(
+        _ fault: Fault,
+        for lifetime: Duration? = nil
+    ) throws(FaultRefusal) -> FaultHandle {
         guard let host else { throw FaultRefusal("the simulation was stopped") }
         return FaultHandle(state: try host.inject(Injection(fault, lifetime: lifetime)), consul: self)
     }
 
     /// Injects a fault while `body` runs, and undoes it afterwards, even if `body` throws.
     public func withFault<Result>(
-        _ fault: Fault, isolation: isolated (any Actor)? = #isolation, _ body: () async throws -> Result
+        _ fault: Fault,
+        isolation: isolated (any Actor)? = #isolation,
+        _ body: () async throws -> Result
     ) async throws -> Result {
         let handle = try await inject(fault)
         return try await ending({ await handle.undo() }, body)
     }
 
     /// Undoes a fault. Returns false if it is no longer active.
-    @discardableResult public func undo(_ id: FaultID) -> Bool {
+    @discardableResult
+    public func undo(_ id: FaultID) -> Bool {
         host?.change(as: .control("DELETE", "/sim/v1/faults/\(id)")) { $0.cluster.undo(id) != nil } ?? false
     }
 
     /// Repairs everything: undoes all faults, ends all named failures, removes all wire rules.
-    public func healAll() { host?.change(as: .control("DELETE", "/sim/v1/faults")) { _ = $0.healAll() } }
+    public func healAll() {
+        host?.change(as: .control("DELETE", "/sim/v1/faults")) { _ = $0.healAll() }
+    }
 
     /// The active faults, in the order of injection.
     public var faults: [FaultState] { cluster.faults }
@@ -50,8 +57,10 @@ extension FakeConsul {
     /// Makes a server start an election at once. The default is a random follower.
     ///
     /// - Returns: the names of the candidates.
-    @discardableResult public func forceElection(of candidate: Selector = .follower) throws(FaultRefusal) -> [String] {
+    @discardableResult
+    public func forceElection(of candidate: Selector = .follower) throws(FaultRefusal) -> [String] {
         guard let host else { throw FaultRefusal("the simulation was stopped") }
+
         let order = Fact.control("POST", "/sim/v1/elections") { json in
             json.object { $0.member("candidate", candidate.description) }
         }
@@ -71,7 +80,9 @@ public struct FaultHandle: Sendable {
     public var id: FaultID { state.id }
 
     /// Undoes the fault. Does nothing if it has already ended.
-    public func undo() async { await consul.undo(id) }
+    public func undo() async {
+        await consul.undo(id)
+    }
 }
 
 extension FakeConsul {
@@ -84,9 +95,12 @@ extension FakeConsul {
     /// ```
     ///
     /// - Throws: `SettingError` if this cluster cannot have the failure.
-    @discardableResult public func fail(_ failure: Failure) throws(SettingError) -> FailureHandle {
+    @discardableResult
+    public func fail(_ failure: Failure) throws(SettingError) -> FailureHandle {
         guard let host else { throw SettingError("the simulation was stopped") }
-        let order = Fact.control("POST", "/sim/v1/failures") { json in json.object { $0.member("name", failure.name) } }
+        let order = Fact.control("POST", "/sim/v1/failures") { json in
+            json.object { $0.member("name", failure.name) }
+        }
         try host.change(as: order) { (world) throws(SettingError) in try world.fail(failure) }
         return FailureHandle(name: failure.name, consul: self)
     }
@@ -94,14 +108,16 @@ extension FakeConsul {
     /// Starts a known failure by its name, such as `no-leader`.
     ///
     /// - Throws: `SettingError` with similar names if there is none, or if this cluster cannot have it.
-    @discardableResult public func fail(_ name: String) throws(SettingError) -> FailureHandle {
+    @discardableResult
+    public func fail(_ name: String) throws(SettingError) -> FailureHandle {
         try fail(Failure.find(name))
     }
 
     /// Ends a failure. Its changes to Consul's data remain.
     ///
     /// - Returns: false if the failure was not active.
-    @discardableResult public func endFailure(_ name: String) -> Bool {
+    @discardableResult
+    public func endFailure(_ name: String) -> Bool {
         host?.change(as: .control("DELETE", "/sim/v1/failures/" + PercentEncoding.encodePath(name))) {
             $0.endFailure(name)
         } ?? false
@@ -138,18 +154,23 @@ extension FakeConsul {
         ///
         /// - Returns: the rule's ID.
         /// - Throws: `SettingError` if the rule is invalid or its ID is taken.
-        @discardableResult public func add(_ rule: WireRule) async throws(SettingError) -> String {
+        @discardableResult
+        public func add(_ rule: WireRule) async throws(SettingError) -> String {
             try await consul.addWireRule(rule)
         }
 
         /// Removes a rule. Connections that it blocks with `.hang` are reset; delayed answers are still sent.
         ///
         /// - Returns: false if there is no rule with this ID.
-        @discardableResult public func remove(_ id: String) async -> Bool {
+        @discardableResult
+        public func remove(_ id: String) async -> Bool {
             await consul.run { consul in
-                consul.host?.change(as: .control("DELETE", "/sim/v1/wire/" + PercentEncoding.encodePath(id))) {
-                    $0.removeRule(id)
-                } ?? false
+                consul.host?.change(
+                    as: .control(
+                        "DELETE",
+                        "/sim/v1/wire/" + PercentEncoding.encodePath(id)
+                    )
+                ) { $0.removeRule(id) } ?? false
             }
         }
 
@@ -173,7 +194,9 @@ extension FakeConsul {
 
         /// Runs `body` while a rule applies. The rule is removed afterwards, also if `body` throws.
         public func during<Result>(
-            _ rule: WireRule, isolation: isolated (any Actor)? = #isolation, _ body: () async throws -> Result
+            _ rule: WireRule,
+            isolation: isolated (any Actor)? = #isolation,
+            _ body: () async throws -> Result
         ) async throws -> Result {
             let id = try await add(rule)
             return try await ending({ await remove(id) }, body)
@@ -194,5 +217,7 @@ public struct FailureHandle: Sendable {
     let consul: FakeConsul
 
     /// Ends the failure. Its changes to Consul's data remain.
-    public func end() async { await consul.endFailure(name) }
+    public func end() async {
+        await consul.endFailure(name)
+    }
 }

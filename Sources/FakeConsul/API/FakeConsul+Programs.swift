@@ -11,13 +11,16 @@ extension FakeConsul {
         _ body: @escaping @Sendable (Testbed, ProgramLauncher, _ done: @escaping (Result) -> Void) -> Void
     ) async -> Result? {
         guard let host else { return nil }
+
         return await withCheckedContinuation { continuation in
-            let testbed = Testbed(host), launcher = ProgramLauncher(host)
+            let testbed = Testbed(host)
+            let launcher = ProgramLauncher(host)
             testbed.run = { command, done in
                 launcher.start(["/bin/sh", "-c", command]) { status, _ in
                     done(status == 0 ? nil : "the command ended with status \(status)")
                 }
             }
+
             host.after(.zero) { body(testbed, launcher) { continuation.resume(returning: $0) } }
             host.run()
         }
@@ -32,26 +35,39 @@ package final class ProgramLauncher {
     /// The time in which programs can end by themselves.
     private static let patience = Duration.seconds(10)
 
-    init(_ host: Host) { self.host = host }
+    init(_ host: Host) {
+        self.host = host
+    }
 
     /// - Parameters:
     ///   - variables: more environment variables, as `NAME=value`.
     ///   - limit: the time after which the program is killed; nil for none.
     ///   - ended: gets the exit status, or -1 after a signal, and the end of the output. Children may still run.
     package func start(
-        _ command: [String], with variables: [String] = [], limit: Duration? = nil,
+        _ command: [String],
+        with variables: [String] = [],
+        limit: Duration? = nil,
         ended: @escaping (_ status: Int32, _ output: String) -> Void
     ) {
         let program = RunningProgram(on: host.loop, ended)
         programs.removeAll(where: \.isGone)
         programs.append(program)
         program.start(command, variables + host.environmentForPrograms)
-        if let limit { host.loop.schedule(after: limit) { if !program.hasExited { program.kill() } } }
+
+        if let limit {
+            host.loop.schedule(after: limit) {
+                if !program.hasExited {
+                    program.kill()
+                }
+            }
+        }
     }
 
     /// Ends all programs and their children, by force if they don't end in time. Then calls the closure.
     package func endAll(_ done: @escaping () -> Void) {
-        for program in programs { program.interrupt() }
+        for program in programs {
+            program.interrupt()
+        }
         awaitEnd(until: host.loop.clock.now + Self.patience, done)
     }
 
@@ -60,7 +76,11 @@ package final class ProgramLauncher {
             host.loop.schedule(after: .milliseconds(50)) { [self] in awaitEnd(until: deadline, done) }
             return
         }
-        for program in programs.takeAll() { program.kill() }
+
+        for program in programs.takeAll() {
+            program.kill()
+        }
+
         done()
     }
 
@@ -79,7 +99,12 @@ package final class ProgramLauncher {
     package static func freePorts(_ count: Int) -> Int {
         lastPort { last in
             var first = last + 1
-            for port in last + 1..<32_000 where port - first < count { if !isFree(port) { first = port + 1 } }
+            for port in last + 1..<32_000 where port - first < count {
+                if !isFree(port) {
+                    first = port + 1
+                }
+            }
+
             last = first + count < 32_000 ? first + count : 20_000
             return first
         }
@@ -88,7 +113,9 @@ package final class ProgramLauncher {
     private static func isFree(_ port: Int) -> Bool {
         guard let address = SocketAddress(ip: "127.0.0.1", port: UInt16(port)),
             let descriptor = try? Sockets.open(address.family, .stream)
-        else { return false }
+        else {
+            return false
+        }
         defer { closeDescriptor(descriptor) }
         return (try? Sockets.bind(descriptor, to: address)) != nil
     }
@@ -107,13 +134,17 @@ private final class RunningProgram: ReadinessHandler {
 
     private static let mostOutput = 64 << 10
 
-    init(on loop: EventLoop, _ ended: @escaping (Int32, String) -> Void) { (self.loop, self.ended) = (loop, ended) }
+    init(on loop: EventLoop, _ ended: @escaping (Int32, String) -> Void) {
+        self.loop = loop
+        self.ended = ended
+    }
 
     func start(_ command: [String], _ environment: [String]) {
         do throws(IOError) {
             let child = try ChildProcess(command, environment: environment)
             self.child = child
             isOutputOpen = loop.watch(child.output, self)
+
             // Children may keep the output open for longer.
             child.collect(on: loop) { [self] status in
                 read()
@@ -130,14 +161,19 @@ private final class RunningProgram: ReadinessHandler {
         ended.take()?(status, String(decoding: output, as: UTF8.self))
     }
 
-    func ready(_ readiness: Readiness) { read() }
+    func ready(_ readiness: Readiness) {
+        read()
+    }
 
     private func read() {
         for _ in 0..<16 {
             guard isOutputOpen, let bytes = child?.read(most: 16 << 10) else { return }
-            if bytes.isEmpty { return closeOutput() }
+            if bytes.isEmpty {
+                return closeOutput()
+            }
             output = (output + bytes).suffix(Self.mostOutput)
         }
+
         // A program that prints all the time must not stop the simulation.
         loop.later { [self] in read() }
     }
@@ -148,7 +184,9 @@ private final class RunningProgram: ReadinessHandler {
         loop.close(child.output)
     }
 
-    func interrupt() { child.map { ChildProcess.send(SIGTERM, to: -$0.id) } }
+    func interrupt() {
+        child.map { ChildProcess.send(SIGTERM, to: -$0.id) }
+    }
 
     func kill() {
         child?.kill()

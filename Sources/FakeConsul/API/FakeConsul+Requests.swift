@@ -9,8 +9,12 @@ extension FakeConsul {
     ///   - agent: the name of the agent, by default the first one.
     /// - Returns: the answer. Its status is 0 if the agent is dead, or if the connection failed before the answer. A
     ///   paused agent answers after it is resumed.
-    @discardableResult public func send(
-        _ method: String, _ target: String, headers: [(name: String, value: String)] = [], body: [UInt8] = [],
+    @discardableResult
+    public func send(
+        _ method: String,
+        _ target: String,
+        headers: [(name: String, value: String)] = [],
+        body: [UInt8] = [],
         to agent: String? = nil
     ) async -> HTTPAnswer {
         let number = agent.map { self.agent($0).number } ?? 0
@@ -18,26 +22,34 @@ extension FakeConsul {
     }
 
     func send(
-        _ method: String, _ target: String, headers: [(name: String, value: String)], body: [UInt8], toAgent number: Int
+        _ method: String,
+        _ target: String,
+        headers: [(name: String, value: String)],
+        body: [UInt8],
+        toAgent number: Int
     ) async -> HTTPAnswer {
         guard let host else { return HTTPAnswer(nil) }
         guard let request = Request(method: method, target: target, headers: headers, body: body) else {
             return HTTPAnswer(Response(status: .badRequest))
         }
+
         return await withCheckedContinuation { continuation in
             host.send(request, to: number) { continuation.resume(returning: HTTPAnswer($0)) }
         }
     }
 
     /// Runs `body`. Requests that wait for a retry or a timeout meanwhile move the paused clock.
-    func hurrying<Result>(isolation: isolated (any Actor)? = #isolation, _ body: () async throws -> Result)
-        async rethrows -> Result
-    {
+    func hurrying<Result>(
+        isolation: isolated (any Actor)? = #isolation,
+        _ body: () async throws -> Result
+    ) async rethrows -> Result {
         await hurry(1)
         return try await ending({ await hurry(-1) }, body)
     }
 
-    private func hurry(_ change: Int) { host?.hurriedCalls += change }
+    private func hurry(_ change: Int) {
+        host?.hurriedCalls += change
+    }
 
     /// The KV store, as the first agent sees it.
     public nonisolated var kv: KV { first.kv }
@@ -74,28 +86,38 @@ extension FakeConsul {
         /// Sets a key.
         ///
         /// - Returns: false if Consul refuses the key or the value.
-        @discardableResult public func put(_ key: String, _ value: String, flags: UInt64 = 0) async -> Bool {
+        @discardableResult
+        public func put(_ key: String, _ value: String, flags: UInt64 = 0) async -> Bool {
             await put(key, bytes: Array(value.utf8), flags: flags)
         }
 
         /// Sets a key to a value in bytes.
-        @discardableResult public func put(_ key: String, bytes: [UInt8], flags: UInt64 = 0) async -> Bool {
+        @discardableResult
+        public func put(_ key: String, bytes: [UInt8], flags: UInt64 = 0) async -> Bool {
             await agent.ask("PUT", target(key, "flags=\(flags)"), body: bytes).text.hasPrefix("true")
         }
 
         /// Returns the key's value and metadata, or nil if the key does not exist.
         ///
         /// After a leader loss, the call waits until the agent can read again. If that takes too long, it returns nil.
-        public func get(_ key: String) async -> Pair? { await pairs(target(key)).first }
+        public func get(_ key: String) async -> Pair? {
+            await pairs(target(key)).first
+        }
 
         /// Returns all pairs whose keys begin with the prefix, sorted by key.
-        public func list(_ prefix: String = "") async -> [Pair] { await pairs(target(prefix, "recurse")) }
+        public func list(_ prefix: String = "") async -> [Pair] {
+            await pairs(target(prefix, "recurse"))
+        }
 
         /// Deletes a key. Does nothing if it does not exist.
-        public func delete(_ key: String) async { await agent.ask("DELETE", target(key)) }
+        public func delete(_ key: String) async {
+            await agent.ask("DELETE", target(key))
+        }
 
         /// Deletes all keys that begin with the prefix.
-        public func deleteTree(_ prefix: String) async { await agent.ask("DELETE", target(prefix, "recurse")) }
+        public func deleteTree(_ prefix: String) async {
+            await agent.ask("DELETE", target(prefix, "recurse"))
+        }
 
         private func target(_ key: String, _ query: String = "") -> String {
             "/v1/kv/" + PercentEncoding.encodePath(key) + (query.isEmpty ? "" : "?" + query)
@@ -103,9 +125,12 @@ extension FakeConsul {
 
         private func pairs(_ target: String) async -> [Pair] {
             let answer = await agent.ask("GET", target)
-            guard answer.status == 200, case .array(let elements)? = try? JSONParser.parse(answer.body) else {
+            guard answer.status == 200,
+                case .array(let elements)? = try? JSONParser.parse(answer.body)
+            else {
                 return []
             }
+
             return elements.compactMap(Pair.init)
         }
     }
@@ -136,15 +161,27 @@ extension FakeConsul {
         }
 
         /// Checks whether the matching requests meet an expectation.
-        public func verify(_ match: JournalMatch, _ expectation: JournalExpectation) async -> JournalVerdict {
+        public func verify(
+            _ match: JournalMatch,
+            _ expectation: JournalExpectation
+        ) async -> JournalVerdict {
             await consul.run { consul in
                 consul.host?.world.journalReader.verify(JournalCheck(match, expectation))
-                    ?? JournalVerdict(holds: false, count: 0, reason: "the simulation was stopped", breaking: [])
+                    ?? JournalVerdict(
+                        holds: false,
+                        count: 0,
+                        reason: "the simulation was stopped",
+                        breaking: []
+                    )
             }
         }
 
         /// The number of requests that are no longer in the journal.
-        public var dropped: UInt64 { get async { await consul.run { $0.host?.world.cluster.journal.dropped ?? 0 } } }
+        public var dropped: UInt64 {
+            get async {
+                await consul.run { $0.host?.world.cluster.journal.dropped ?? 0 }
+            }
+        }
 
         /// Changes the number of requests that the journal keeps, from 0 to 1,000,000.
         public func keep(_ capacity: Int) async {
@@ -160,7 +197,8 @@ extension FakeConsul {
     }
 
     /// Calls the closure on the simulation's thread.
-    @discardableResult func run<Result: Sendable>(_ body: @Sendable (isolated FakeConsul) -> Result) -> Result {
+    @discardableResult
+    func run<Result: Sendable>(_ body: @Sendable (isolated FakeConsul) -> Result) -> Result {
         body(self)
     }
 
@@ -176,6 +214,7 @@ extension FakeConsul.KV.Pair {
     init?(_ json: JSONValue) {
         let number = { UInt64(json.text($0)) ?? 0 }
         guard case .string(let key)? = json["Key"] else { return nil }
+
         self.key = key
         value = (try? Base64.standard.decode(json.text("Value"))) ?? []
         flags = number("Flags")

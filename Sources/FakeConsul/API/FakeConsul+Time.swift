@@ -6,12 +6,16 @@ extension FakeConsul {
 
     /// Pauses the clock, so that only `advance(by:)` moves it. Agents still answer requests, unless the answer depends
     /// on time, like that of a blocking query.
-    public func pause() { host?.pause() }
+    public func pause() {
+        host?.pause()
+    }
 
     /// Resumes the clock.
     ///
     /// - Parameter rate: virtual seconds per real second, limited to 0.001 … 1,000,000.
-    public func resume(rate: Double = 1) { host?.resume(rate: rate) }
+    public func resume(rate: Double = 1) {
+        host?.resume(rate: rate)
+    }
 
     /// Moves the clock forward, whether it runs or is paused.
     ///
@@ -23,7 +27,9 @@ extension FakeConsul {
     /// ```
     ///
     /// - Parameter duration: the length of the jump. A negative duration does nothing.
-    public func advance(by duration: Duration) async { _ = await jump(by: duration, .lapse) }
+    public func advance(by duration: Duration) async {
+        _ = await jump(by: duration, .lapse)
+    }
 
     /// Moves the clock forward, while clients send heartbeats.
     ///
@@ -38,7 +44,10 @@ extension FakeConsul {
         try await jump(by: duration, heartbeats).get()
     }
 
-    private func jump(by duration: Duration, _ heartbeats: Heartbeats) async -> Result<Void, FaultRefusal> {
+    private func jump(
+        by duration: Duration,
+        _ heartbeats: Heartbeats
+    ) async -> Result<Void, FaultRefusal> {
         guard let host, duration > .zero else { return .success(()) }
         return await withCheckedContinuation { continuation in
             host.jump(.by(duration), heartbeats, limit: .max) { continuation.resume(returning: $0) }
@@ -50,11 +59,11 @@ extension FakeConsul {
     ///
     /// - Returns: the virtual time of the event.
     /// - Throws: `FaultRefusal` if there is no next event.
-    @discardableResult public func advanceToNextEvent(heartbeats: Heartbeats = .lapse) async throws(FaultRefusal)
-        -> Instant
-    {
+    @discardableResult
+    public func advanceToNextEvent(heartbeats: Heartbeats = .lapse) async throws(FaultRefusal) -> Instant {
         guard let host else { throw FaultRefusal("the simulation was stopped") }
         guard let next = host.nextEvent else { throw .noNextEvent }
+
         let outcome = await withCheckedContinuation { continuation in
             host.jump(.nextEvent(limit: next), heartbeats) { continuation.resume(returning: $0) }
         }
@@ -67,7 +76,9 @@ extension FakeConsul {
 
     /// Restarts the simulation without data or faults. The seed, the ports and the configuration stay the same.
     /// Clients' connections are closed.
-    public func reset() { host?.reset() }
+    public func reset() {
+        host?.reset()
+    }
 
     /// The simulation's clock, for clients that take one: they then sleep in virtual time.
     ///
@@ -106,6 +117,7 @@ extension FakeConsul {
             } onCancel: {
                 loop.perform { sleep.cancel(on: loop.core as? Host) }
             }
+
             loop.perform { (loop.core as? Host)?.sleeperRuns() }
         }
     }
@@ -116,7 +128,11 @@ extension FakeConsul {
         private var id: EventID?
         private var isCancelled = false
 
-        func begin(until deadline: Instant, on host: Host?, _ continuation: CheckedContinuation<Void, any Error>) {
+        func begin(
+            until deadline: Instant,
+            on host: Host?,
+            _ continuation: CheckedContinuation<Void, any Error>
+        ) {
             self.continuation = continuation
             guard let host, !isCancelled else { return end(throwing: CancellationError()) }
             id = host.sleep(until: deadline) { self.end(throwing: $0 ? nil : CancellationError()) }
@@ -124,12 +140,18 @@ extension FakeConsul {
 
         func cancel(on host: Host?) {
             isCancelled = true
-            if let id { host?.sleepers.remove(id) }
+            if let id {
+                host?.sleepers.remove(id)
+            }
             end(throwing: CancellationError())
         }
 
         private func end(throwing error: (any Error)?) {
-            if let error { continuation?.resume(throwing: error) } else { continuation?.resume() }
+            if let error {
+                continuation?.resume(throwing: error)
+            } else {
+                continuation?.resume()
+            }
             continuation = nil
         }
     }

@@ -29,12 +29,21 @@ extension FakeConsul {
     ///
     /// - Parameter description: names the condition in the error.
     public func wait(
-        until description: String? = nil, within limit: Duration = .seconds(30),
-        isolation: isolated (any Actor)? = #isolation, _ condition: () async throws -> Bool
+        until description: String? = nil,
+        within limit: Duration = .seconds(30),
+        isolation: isolated (any Actor)? = #isolation,
+        _ condition: () async throws -> Bool
     ) async throws {
         try await wait(within: limit, cause: .either) {
             var problem = ""
-            do { if try await hurrying(condition) { return nil } } catch { problem = "it threw \(error); " }
+            do {
+                if try await hurrying(condition) {
+                    return nil
+                }
+            } catch {
+                problem = "it threw \(error); "
+            }
+
             let name = description.map { "\"\($0)\"" } ?? "the condition"
             return Shortfall(missing: name + " was still false after", instead: problem + (await summary))
         }
@@ -47,7 +56,9 @@ extension FakeConsul {
     }
 
     private func wait(
-        within limit: Duration, cause: Condition.Cause, isolation: isolated (any Actor)? = #isolation,
+        within limit: Duration,
+        cause: Condition.Cause,
+        isolation: isolated (any Actor)? = #isolation,
         _ shortfall: () async throws -> Shortfall?
     ) async throws {
         let wait = await Wait(cause: cause, start: now, realStart: loop.clock.now, limit: limit)
@@ -75,10 +86,12 @@ extension FakeConsul {
     /// Lets something happen that may meet a condition. Returns false if the time is up.
     private func awaitProgress(_ wait: Wait) async -> Bool {
         guard let host else { return false }
+
         let realNow = loop.clock.now
         let mayTakeTime = wait.cause != .clients && host.now < wait.start + wait.limit
         let mayTakeClients = wait.cause != .time && realNow < wait.realStart + wait.limit
         guard mayTakeTime || mayTakeClients else { return false }
+
         let areClientsQuiet = realNow - max(host.lastTraffic, wait.realStart) >= Self.quiet
         let jumps = mayTakeTime && host.clock.isPaused && (wait.cause == .time || areClientsQuiet)
         await withCheckedContinuation { continuation in
@@ -88,13 +101,16 @@ extension FakeConsul {
                 host.onChange { continuation.resume() }
             }
         }
+
         return true
     }
 
     /// A condition that a test can wait for: see `wait(for:within:)`.
     public struct Condition: Sendable {
         /// The cause that can make a condition true. It decides whether a wait moves a paused clock.
-        enum Cause { case time, clients, either }
+        enum Cause {
+            case time, clients, either
+        }
 
         let cause: Cause
         /// Returns nil once the condition is met.
@@ -126,7 +142,12 @@ extension FakeConsul {
         /// At least `count` clients sleep on the simulation's `clock`.
         public static func sleepers(_ count: Int) -> Condition {
             Condition(cause: .clients) { consul in
-                Shortfall(of: "sleeping client", "sleeping clients", count, found: consul.host?.sleepers.count ?? 0)
+                Shortfall(
+                    of: "sleeping client",
+                    "sleeping clients",
+                    count,
+                    found: consul.host?.sleepers.count ?? 0
+                )
             }
         }
     }
@@ -139,7 +160,9 @@ extension FakeConsul {
     }
 
     private func missingLeader(of datacenter: String) -> Shortfall? {
-        if leader(of: datacenter) != nil { return nil }
+        if leader(of: datacenter) != nil {
+            return nil
+        }
         let servers = cluster.agents.filter { $0.isServer && $0.datacenter == datacenter }
         let found = servers.isEmpty ? "no datacenter \(datacenter)" : Self.summary(of: servers)
         return Shortfall(missing: "no leader within", instead: found)
@@ -154,17 +177,31 @@ extension FakeConsul {
             return instance.service.id + " on " + instance.node.value.name + ": "
                 + (checks.isEmpty ? "passing" : checks.joined(separator: ", "))
         }
+
         return Shortfall(
-            of: "healthy instance of \(service)", "healthy instances of \(service)", count,
+            of: "healthy instance of \(service)",
+            "healthy instances of \(service)",
+            count,
             found: instances.count(where: \.isPassing),
-            instead: found.isEmpty ? "none is registered" : found.joined(separator: "; "))
+            instead: found.isEmpty ? "none is registered" : found.joined(separator: "; ")
+        )
     }
 
     /// The state of the first datacenter's leader; without one, that of the server that has applied the most.
     private var catalogStore: StateStore? {
-        guard let cluster = host?.world.cluster, let datacenter = agents.first?.datacenter else { return nil }
-        if let leader = cluster.leader(of: datacenter) { return leader.server?.store }
-        let servers = cluster.serverAgents.filter { $0.identity.datacenter == datacenter }.compactMap(\.server)
+        guard let cluster = host?.world.cluster,
+            let datacenter = agents.first?.datacenter
+        else {
+            return nil
+        }
+
+        if let leader = cluster.leader(of: datacenter) {
+            return leader.server?.store
+        }
+
+        let servers = cluster.serverAgents
+            .filter { $0.identity.datacenter == datacenter }
+            .compactMap(\.server)
         return servers.max { $0.lastApplied < $1.lastApplied }?.store
     }
 
@@ -172,17 +209,23 @@ extension FakeConsul {
     var summary: String { Self.summary(of: cluster.agents.filter(\.isServer)) }
 
     private static func summary(of servers: [AgentState]) -> String {
-        servers.map { server in
-            guard server.process == .running, let raft = server.raft else { return "\(server.name) \(server.process)" }
-            return "\(server.name) \(raft.role) in term \(raft.term)"
-        }.joined(separator: ", ")
+        servers
+            .map { server in
+                guard server.process == .running, let raft = server.raft else {
+                    return "\(server.name) \(server.process)"
+                }
+                return "\(server.name) \(raft.role) in term \(raft.term)"
+            }
+            .joined(separator: ", ")
     }
 }
 
 extension FakeConsul.Shortfall {
     /// Returns nil if there are enough.
     fileprivate init?(of one: String, _ many: String, _ count: Int, found: Int, instead: String? = nil) {
-        if found >= count { return nil }
+        if found >= count {
+            return nil
+        }
         missing = (count == 1 ? "no \(one)" : "fewer than \(count) \(many)") + " within"
         self.instead = instead ?? "found \(found)"
     }

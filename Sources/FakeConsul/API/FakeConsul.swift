@@ -94,52 +94,84 @@ public actor FakeConsul {
     ///     again. A reset begins the file anew.
     /// - Throws: `StartError` if the configuration is invalid or a port is taken.
     public static func start(
-        servers: Int? = nil, clients: Int? = nil, datacenters: KeyValuePairs<String, Datacenter> = [:],
-        instances: KeyValuePairs<String, Int> = [:], configuration: String = "", port: Int = 0, seed: UInt64? = nil,
-        consulVersion: ConsulRelease? = nil, startsCold: Bool = false, paused: Bool = false, recording: String? = nil
+        servers: Int? = nil,
+        clients: Int? = nil,
+        datacenters: KeyValuePairs<String, Datacenter> = [:],
+        instances: KeyValuePairs<String, Int> = [:],
+        configuration: String = "",
+        port: Int = 0,
+        seed: UInt64? = nil,
+        consulVersion: ConsulRelease? = nil,
+        startsCold: Bool = false,
+        paused: Bool = false,
+        recording: String? = nil
     ) async throws(StartError) -> FakeConsul {
         var simulation: [String: ConfigurationTree.Value] = [:]
-        if let servers { simulation["servers"] = .int(servers) }
-        if let clients { simulation["clients"] = .int(clients) }
-        if let consulVersion { simulation["consul_version"] = .string(consulVersion.description) }
+        if let servers {
+            simulation["servers"] = .int(servers)
+        }
+        if let clients {
+            simulation["clients"] = .int(clients)
+        }
+        if let consulVersion {
+            simulation["consul_version"] = .string(consulVersion.description)
+        }
         if !instances.isEmpty {
             simulation["instance_counts"] = .string(instances.map { "\($0)=\($1)" }.joined(separator: ","))
         }
-        if startsCold { simulation["cold_start"] = .bool(true) }
-        if paused { simulation["paused"] = .bool(true) }
-        if let recording { simulation["record"] = .string(recording) }
+        if startsCold {
+            simulation["cold_start"] = .bool(true)
+        }
+        if paused {
+            simulation["paused"] = .bool(true)
+        }
+        if let recording {
+            simulation["record"] = .string(recording)
+        }
+
         if !datacenters.isEmpty {
             let members = datacenters.map { name, size in
                 (name: name, value: JSONValue.string("\(size.servers)+\(size.clients)"))
             }
             simulation["datacenters"] = .value(.object(members))
         }
+
         var settled: AgentConfiguration
-        do throws(FormatError) { settled = try .development(configuration, simulation: simulation) } catch {
+        do throws(FormatError) {
+            settled = try .development(configuration, simulation: simulation)
+        } catch {
             throw StartError(error.message)
         }
+
         try checkMemory(for: settled)
         settled.tls.certificateEnd = TLSMaterial.certificateEnd(settled.tls.internalRPC)
         let seed = seed ?? settled.simulation.seed ?? SystemRandomNumberGenerator.seed()
-        do throws(IOError) { return try start(settled, port: port, seed: seed) } catch {
+        do throws(IOError) {
+            return try start(settled, port: port, seed: seed)
+        } catch {
             throw StartError(error.message)
         }
     }
 
     static func checkMemory(for configuration: AgentConfiguration) throws(StartError) {
         let bytes = Memory.least(agents: configuration.simulation.shape?.agentCount ?? 1)
-        if let shortage = Memory.shortage(of: bytes) { throw StartError(shortage) }
+        if let shortage = Memory.shortage(of: bytes) {
+            throw StartError(shortage)
+        }
     }
 
-    private static func start(_ configuration: AgentConfiguration, port: Int, seed: UInt64) throws(IOError)
-        -> FakeConsul
-    {
+    private static func start(
+        _ configuration: AgentConfiguration,
+        port: Int,
+        seed: UInt64
+    ) throws(IOError) -> FakeConsul {
         let nodeIDs = configuration.simulation.isCluster ? nil : [AgentPlan.inProcessNodeID]
         var plan = WorldPlan(configuration, seed: seed, nodeIDs: nodeIDs)
         plan.recording = try RecordingFile.open(configuration.simulation)
         let loop = EventLoop()
         let host = Host(loop: loop, plan: plan)
         let agents: [AgentInfo]
+
         do throws(IOError) {
             try host.openTLS(configuration)
             agents = try listen(host, configuration.simulation, port: port)
@@ -147,6 +179,7 @@ public actor FakeConsul {
             host.close()
             throw error
         }
+
         host.startAuditAndMetrics(configuration)
         let consul = FakeConsul(loop: loop, agents: agents, seed: seed, host: host)
         loop.startThread()
@@ -154,18 +187,22 @@ public actor FakeConsul {
     }
 
     /// Opens the ports of all agents and of the simulation's controls.
-    static func listen(_ host: Host, _ settings: AgentConfiguration.Simulation, port: Int) throws(IOError)
-        -> [AgentInfo]
-    {
+    static func listen(
+        _ host: Host,
+        _ settings: AgentConfiguration.Simulation,
+        port: Int
+    ) throws(IOError) -> [AgentInfo] {
         try host.listen { [unowned host] (number) throws(IOError) in
             let ports = host.plan.agents[number].configuration.ports
             let port = UInt16(clamping: ClusterPlan.port(port, of: number))
             let securePort = UInt16(clamping: ports.https)
             let secure: [ListenAddress] = host.tls == nil ? [] : [.tcp(ip: "127.0.0.1", port: securePort)]
             try host.listen(to: [.tcp(ip: "127.0.0.1", port: port)], secure: secure, of: number)
+
             // DNS gets any free port, because several simulations may have the same configuration.
             try host.listenForDNS(at: ports.dns >= 0 ? [.tcp(ip: "127.0.0.1", port: 0)] : [], of: number)
         }
+
         try host.listenForCalls()
         try host.listenForControl(settings, httpPort: port)
         return host.plan.agents.indices.map { AgentInfo($0, of: host) }
@@ -183,7 +220,9 @@ public actor FakeConsul {
         /// The reason, in Consul's own words if real Consul has this error.
         public let description: String
 
-        init(_ description: String) { self.description = description }
+        init(_ description: String) {
+            self.description = description
+        }
     }
 }
 
@@ -212,26 +251,48 @@ extension SystemRandomNumberGenerator {
 /// - Returns: what `body` returns.
 /// - Throws: `FakeConsul.StartError` if the simulation cannot start, else what `body` throws.
 public func withFakeConsul<Result>(
-    servers: Int? = nil, clients: Int? = nil, datacenters: KeyValuePairs<String, FakeConsul.Datacenter> = [:],
-    instances: KeyValuePairs<String, Int> = [:], configuration: String = "", port: Int = 0, seed: UInt64? = nil,
-    consulVersion: ConsulRelease? = nil, startsCold: Bool = false, paused: Bool = false, recordings: String? = nil,
-    function: String = #function, isolation: isolated (any Actor)? = #isolation,
+    servers: Int? = nil,
+    clients: Int? = nil,
+    datacenters: KeyValuePairs<String, FakeConsul.Datacenter> = [:],
+    instances: KeyValuePairs<String, Int> = [:],
+    configuration: String = "",
+    port: Int = 0,
+    seed: UInt64? = nil,
+    consulVersion: ConsulRelease? = nil,
+    startsCold: Bool = false,
+    paused: Bool = false,
+    recordings: String? = nil,
+    function: String = #function,
+    isolation: isolated (any Actor)? = #isolation,
     _ body: (FakeConsul) async throws -> Result
 ) async throws -> Result {
     let recording = (recordings ?? Environment["FAKE_CONSUL_RECORDINGS"]).map { folder in
         let name = function.prefix { $0 != "(" }.prefix(60).map { $0.isLetter || $0.isNumber ? $0 : "_" }
         return "\(folder)/\(String(name))-\(hexadecimal(SystemRandomNumberGenerator.seed()).prefix(8)).simrec"
     }
+
     let consul = try await FakeConsul.start(
-        servers: servers, clients: clients, datacenters: datacenters, instances: instances,
-        configuration: configuration, port: port, seed: seed, consulVersion: consulVersion, startsCold: startsCold,
-        paused: paused, recording: recording)
+        servers: servers,
+        clients: clients,
+        datacenters: datacenters,
+        instances: instances,
+        configuration: configuration,
+        port: port,
+        seed: seed,
+        consulVersion: consulVersion,
+        startsCold: startsCold,
+        paused: paused,
+        recording: recording
+    )
+
     return try await ending({ await consul.stop() }) { try await body(consul) }
 }
 
 /// Runs `body`, and afterwards `end`, also if `body` throws.
 func ending<Result>(
-    _ end: () async -> Void, isolation: isolated (any Actor)? = #isolation, _ body: () async throws -> Result
+    _ end: () async -> Void,
+    isolation: isolated (any Actor)? = #isolation,
+    _ body: () async throws -> Result
 ) async rethrows -> Result {
     do {
         let result = try await body()
@@ -254,5 +315,9 @@ extension FakeConsul {
     }
 
     /// Removes the recording of a test that has ended, unless it has failed.
-    package nonisolated func noteEnd() { if !recording.isEmpty, !hasFailed({ $0 }) { try? Files.remove(recording) } }
+    package nonisolated func noteEnd() {
+        if !recording.isEmpty, !hasFailed({ $0 }) {
+            try? Files.remove(recording)
+        }
+    }
 }

@@ -4,8 +4,13 @@
 extension ServiceMesh {
     static var endpoints: [any Endpoint.Type] {
         [
-            ConnectCAEndpoint.self, DiscoveryChainEndpoint.self, ExportedServicesEndpoint.self,
-            FederationStateEndpoint.self, IntentionEndpoint.self, PeeringEndpoint.self, UIMeshEndpoint.self,
+            ConnectCAEndpoint.self,
+            DiscoveryChainEndpoint.self,
+            ExportedServicesEndpoint.self,
+            FederationStateEndpoint.self,
+            IntentionEndpoint.self,
+            PeeringEndpoint.self,
+            UIMeshEndpoint.self,
             VirtualIPEndpoint.self,
         ]
     }
@@ -15,14 +20,19 @@ extension ServiceMesh {
             duties: { leader in
                 (
                     first: [
-                        GatewayUpdates(of: leader), CertificateAuthority(of: leader, under: leader),
+                        GatewayUpdates(of: leader),
+                        CertificateAuthority(of: leader, under: leader),
                         PeeringStreams(of: leader),
-                    ], last: [FederationExchange(of: leader, with: leader)]
+                    ],
+                    last: [FederationExchange(of: leader, with: leader)]
                 )
-            }, startAgent: AutoTLS.start, leaves: { $0.leaves?.statuses ?? [] },
+            },
+            startAgent: AutoTLS.start,
+            leaves: { $0.leaves?.statuses ?? [] },
             peerings: { agent in
                 guard let streams = agent.peerings else { return [] }
                 return streams.leader.store.peerings.all.map(streams.view)
-            })
+            }
+        )
     }
 }

@@ -35,19 +35,28 @@ final class EmbeddedWorld: WorldDriver {
         return world.cluster.machines.nextDeadline.map { min($0, next) } ?? next
     }
 
-    @discardableResult func after(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
+    @discardableResult
+    func after(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
         agenda.schedule(at: now + delay, work)
     }
 
-    func cancel(_ timer: EventID) { agenda.cancel(timer) }
+    func cancel(_ timer: EventID) {
+        agenda.cancel(timer)
+    }
 
     /// Cancels all timers of clients, and so lets go of what their closures hold.
-    func cancelAll() { agenda = EventQueue() }
+    func cancelAll() {
+        agenda = EventQueue()
+    }
 
-    func advance(by duration: Duration) { advance(to: now + duration) }
+    func advance(by duration: Duration) {
+        advance(to: now + duration)
+    }
 
     func advance(to end: Instant) {
-        while let next = nextEvent, next <= end { run(until: next) }
+        while let next = nextEvent, next <= end {
+            run(until: next)
+        }
         run(until: end)
     }
 
@@ -85,18 +94,26 @@ final class EmbeddedWorld: WorldDriver {
         }
     }
 
-    private func carryOutEffects() { world.carryOutEffects { carryOut($0) } }
+    private func carryOutEffects() {
+        world.carryOutEffects { carryOut($0) }
+    }
 
     private func carryOut(_ effect: Effect) {
         onEffect(effect)
-        if requests.carryOut(effect, of: world) { return }
+        if requests.carryOut(effect, of: world) {
+            return
+        }
+
         switch effect {
-        case .refuseConnections(let agent): requests.dropAll(to: agent)
+        case .refuseConnections(let agent):
+            requests.dropAll(to: agent)
         case .reload(let number, let agent):
             world.reload(agent, with: nil)
             world.report(.reported(number, nil))
-        case .control(let id, let order, let answer): orders.append(PendingOrder(id: id, order: order, answer: answer))
-        default: break
+        case .control(let id, let order, let answer):
+            orders.append(PendingOrder(id: id, order: order, answer: answer))
+        default:
+            break
         }
     }
 
@@ -105,28 +122,42 @@ final class EmbeddedWorld: WorldDriver {
             let clock = ClockState(isPaused: rate == nil, rate: rate ?? 0, now: now, nextEvent: nextEvent)
             carryOut(.respond(pending.id, pending.answer(outcome.map { clock })))
         }
+
         do throws(FaultRefusal) {
             switch pending.order {
-            case .readClock: break
-            case .pause: rate = nil
-            case .resume(let newRate): rate = newRate
-            case .advance(let duration, let heartbeats): try jump(to: now + duration, heartbeats)
+            case .readClock:
+                break
+            case .pause:
+                rate = nil
+            case .resume(let newRate):
+                rate = newRate
+            case .advance(let duration, let heartbeats):
+                try jump(to: now + duration, heartbeats)
             case .advanceToNextEvent(let heartbeats):
                 guard let next = nextEvent else { throw .noNextEvent }
                 try jump(to: next, heartbeats)
             case .sleep(let duration):
                 after(duration) { answer(.success(())) }
                 return
-            case .reset: reset()
+            case .reset:
+                reset()
             case .export(let target):
-                return ExporterScrape.run(target, on: self) { [unowned self] in carryOut(.respond(pending.id, $0)) }
-            case .watch, .play, .listen: throw FaultRefusal("only a running process can do that")
+                return ExporterScrape.run(target, on: self) { [unowned self] in
+                    carryOut(.respond(pending.id, $0))
+                }
+            case .watch, .play, .listen:
+                throw FaultRefusal("only a running process can do that")
             case .forward(let request, let agent):
-                send(request, to: agent) { [unowned self] in carryOut(.respond(pending.id, $1 ?? .badGateway)) }
+                send(request, to: agent) { [unowned self] in
+                    carryOut(.respond(pending.id, $1 ?? .badGateway))
+                }
                 return
             }
+
             answer(.success(()))
-        } catch { answer(.failure(error)) }
+        } catch {
+            answer(.failure(error))
+        }
     }
 
     private func jump(to target: Instant, _ heartbeats: Heartbeats) throws(FaultRefusal) {
@@ -134,7 +165,12 @@ final class EmbeddedWorld: WorldDriver {
         world.startHeartbeats(heartbeats)
         defer { world.stopHeartbeats() }
         repeat {
-            try world.move(to: min(target, agenda.next ?? target), atMost: maxEventsPerMove, flush: carryOutEffects)
+            try world.move(
+                to: min(target, agenda.next ?? target),
+                atMost: maxEventsPerMove,
+                flush: carryOutEffects
+            )
+
             carryOutEffects()
             runAgenda()
         } while now < target
@@ -182,11 +218,17 @@ final class EmbeddedWorld: WorldDriver {
 
     /// Sets the keys `key-0`, `key-1` and so on. Registers `service-0` and so on, each on its own node with a check.
     public func fill(keys: Int, services: Int) {
-        for number in 0..<keys { send("PUT", "/v1/kv/key-\(number)", "value \(number)") }
-        for number in 0..<services { registerService("service-\(number)", status: "passing") }
+        for number in 0..<keys {
+            send("PUT", "/v1/kv/key-\(number)", "value \(number)")
+        }
+        for number in 0..<services {
+            registerService("service-\(number)", status: "passing")
+        }
     }
 
-    public func get(_ target: String) { send("GET", target) }
+    public func get(_ target: String) {
+        send("GET", target)
+    }
 
     /// Starts a blocking query for a key, and sets the key to wake the query.
     public func wakeKeyWatcher(_ key: String) {
@@ -208,9 +250,11 @@ final class EmbeddedWorld: WorldDriver {
 
     private func registerService(_ name: String, status: String) {
         send(
-            "PUT", "/v1/catalog/register",
+            "PUT",
+            "/v1/catalog/register",
             #"{"Node":"node-\#(name)","Address":"10.0.0.1","Service":{"Service":"\#(name)","Port":80},"#
-                + #""Check":{"Name":"up","ServiceID":"\#(name)","Status":"\#(status)"}}"#)
+                + #""Check":{"Name":"up","ServiceID":"\#(name)","Status":"\#(status)"}}"#
+        )
     }
 
     private func send(_ method: String, _ target: String, _ body: String = "") {

@@ -13,12 +13,22 @@ final class ExporterScrape {
     /// (`--consul.allow_stale`).
     private static let patience = Duration.milliseconds(500)
 
-    private init(_ target: ExporterTarget, _ driver: any WorldDriver, _ finish: @escaping (String) -> Void) {
-        (self.target, self.driver, self.finish) = (target, driver, finish)
+    private init(
+        _ target: ExporterTarget,
+        _ driver: any WorldDriver,
+        _ finish: @escaping (String) -> Void
+    ) {
+        self.target = target
+        self.driver = driver
+        self.finish = finish
     }
 
     /// - Parameter answer: called once with the metrics in Prometheus' text format.
-    static func run(_ target: ExporterTarget, on driver: any WorldDriver, answer: @escaping (Response) -> Void) {
+    static func run(
+        _ target: ExporterTarget,
+        on driver: any WorldDriver,
+        answer: @escaping (Response) -> Void
+    ) {
         let scrape = ExporterScrape(target, driver) { text in
             let reply = Reply(body: .bytes(Array(text.utf8), contentType: MetricsPrometheus.contentType))
             answer(Stamp.response(reply, form: ResponseForm()))
@@ -29,15 +39,25 @@ final class ExporterScrape {
     // MARK: Requests, in the exporter's order
 
     /// Sends a request. After an error, the scrape continues, but reports that the agent is not up.
-    private func ask(_ question: String, _ use: @escaping (JSONValue) -> Void, then: @escaping () -> Void) {
+    private func ask(
+        _ question: String,
+        _ use: @escaping (JSONValue) -> Void,
+        then: @escaping () -> Void
+    ) {
         let headers = target.token.isEmpty ? [] : [(name: HTTPHeader.consulToken.name, value: target.token)]
         guard let request = Request(method: "GET", target: question, headers: headers, body: []) else {
             isFine = false
             return then()
         }
+
         driver.send(request, to: target.agent, within: Self.patience) { [self] answer in
             let isEmptyList = answer.status == 404 && question.hasPrefix("/v1/kv/")
-            if answer.status == 200 { use(answer.json) } else if !isEmptyList { isFine = false }
+            if answer.status == 200 {
+                use(answer.json)
+            } else if !isEmptyList {
+                isFine = false
+            }
+
             then()
         }
     }
@@ -45,19 +65,26 @@ final class ExporterScrape {
     private func askServices() {
         var names: [String] = []
         ask("/v1/catalog/services?stale") { [self] answer in
-            if case .object(let members) = answer { names = members.map(\.name) }
+            if case .object(let members) = answer {
+                names = members.map(\.name)
+            }
             add(.services, Double(names.count))
         } then: { [self] in
             // A name that begins with a slash cannot be asked for (consul#1096).
             let names = names.filter { !$0.hasPrefix("/") }
             var left = names.count
-            if names.isEmpty { return askOthers() }
+            if names.isEmpty {
+                return askOthers()
+            }
+
             for name in names {
                 ask("/v1/health/service/" + PercentEncoding.encodePath(name) + "?stale") { [self] answer in
                     addInstances(answer.elements, of: name)
                 } then: { [self] in
                     left -= 1
-                    if left == 0 { askOthers() }
+                    if left == 0 {
+                        askOthers()
+                    }
                 }
             }
         }
@@ -74,10 +101,12 @@ final class ExporterScrape {
             ("/v1/agent/members?wan=1", { [self] in addMembers($0.elements, isWAN: true) }),
             ("/v1/health/state/any?stale", { [self] in addChecks($0.elements) }),
         ]
+
         if !target.prefix.isEmpty {
             let path = "/v1/kv/" + PercentEncoding.encodePath(target.prefix) + "?recurse&stale"
             questions.append((path, { [self] in addValues($0.elements) }))
         }
+
         ask(questions[...])
     }
 
@@ -106,15 +135,20 @@ final class ExporterScrape {
             let isPassing = instance["Checks"]?.elements.allSatisfy { $0["Status"]?.text == "passing" } ?? true
             add(.instanceHealthy, isPassing ? 1 : 0, id, node, service)
             let tags = instance["Service"]?["Tags"]?.elements.map(\.text) ?? []
-            for tag in tags { add(.serviceTag, 1, id, node, tag) }
+
+            for tag in tags {
+                add(.serviceTag, 1, id, node, tag)
+            }
         }
     }
 
     private func addMembers(_ members: [JSONValue], isWAN: Bool) {
         for member in members {
             let tag = { member["Tags"]?[$0]?.text ?? "" }
-            let (name, status) = (member.text("Name"), Double(member.text("Status")) ?? 0)
+            let name = member.text("Name")
+            let status = Double(member.text("Status")) ?? 0
             let version = tag("build").split(separator: ":").first.map(String.init) ?? ""
+
             if isWAN {
                 add(.wanMemberInfo, status, name, tag("dc"), tag("role"), version)
                 add(.wanMemberStatus, status, name, tag("dc"))
@@ -128,7 +162,10 @@ final class ExporterScrape {
     private func addChecks(_ checks: [JSONValue]) {
         for check in checks {
             let text = { check[$0]?.text ?? "" }
-            let (id, node, service) = (text("CheckID"), text("Node"), text("ServiceID"))
+            let id = text("CheckID")
+            let node = text("Node")
+            let service = text("ServiceID")
+
             for status in ExporterMetric.statuses {
                 let value: Double = text("Status") == status ? 1 : 0
                 if service.isEmpty {
@@ -137,7 +174,10 @@ final class ExporterScrape {
                     add(.serviceStatus, value, id, node, service, text("ServiceName"), status)
                 }
             }
-            if !service.isEmpty { add(.serviceChecks, 1, service, text("ServiceName"), id, text("Name"), node) }
+
+            if !service.isEmpty {
+                add(.serviceChecks, 1, service, text("ServiceName"), id, text("Name"), node)
+            }
         }
     }
 

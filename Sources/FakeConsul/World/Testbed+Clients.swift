@@ -10,49 +10,80 @@ extension Testbed {
     ///   - limit: The client's timeout, after which the answer has status 0.
     ///   - answer: called once.
     package func send(
-        _ method: String, _ target: String, _ body: [UInt8] = [], token: String = "", by client: String = "",
-        to agent: Int?, within limit: Duration, answer: @escaping (HTTPAnswer) -> Void
+        _ method: String,
+        _ target: String,
+        _ body: [UInt8] = [],
+        token: String = "",
+        by client: String = "",
+        to agent: Int?,
+        within limit: Duration,
+        answer: @escaping (HTTPAnswer) -> Void
     ) {
         guard var request = request(method, target, body, token) else {
             return answer(HTTPAnswer(.text("invalid request \(method) \(target)", .badRequest)))
         }
+
         if !client.isEmpty {
             request.headers.add(.userAgent, client)
             request.userAgent = client
         }
+
         driver.send(request, to: agent, within: limit, answer: answer)
     }
 
-    private func request(_ method: String, _ target: String, _ body: [UInt8], _ token: String) -> Request? {
+    private func request(
+        _ method: String,
+        _ target: String,
+        _ body: [UInt8],
+        _ token: String
+    ) -> Request? {
         let line = method + " " + target
         guard var request = parsed[line] ?? parse(method, target, as: line) else { return nil }
-        (request.body, request.declaredLength) = (body, nil)
-        if !token.isEmpty { request.headers.add(.consulToken, token) }
+
+        request.body = body
+        request.declaredLength = nil
+
+        if !token.isEmpty {
+            request.headers.add(.consulToken, token)
+        }
+
         return request
     }
 
     private func parse(_ method: String, _ target: String, as line: String) -> Request? {
         let request = Request(method: method, target: target, headers: [], body: [])
-        if parsed.count == Self.maxParsedRequests { parsed = [:] }
+        if parsed.count == Self.maxParsedRequests {
+            parsed = [:]
+        }
         parsed[line] = request
         return request
     }
 
     private static let maxParsedRequests = 1_000
 
-    package func hasInstances(of service: String) -> Bool { !cluster.instances.of(service).isEmpty }
+    package func hasInstances(of service: String) -> Bool {
+        !cluster.instances.of(service).isEmpty
+    }
 
     /// Calls an instance of a service at an address, such as `127.64.0.1:8080`. Without a port, it takes the service's.
     package func call(
-        _ address: String, of service: String, by client: String, within limit: Duration,
+        _ address: String,
+        of service: String,
+        by client: String,
+        within limit: Duration,
         answer: @escaping (HTTPAnswer) -> Void
     ) {
-        let port = { [cluster] in cluster.instances.all.first { $0.settings.service == service }?.settings.port ?? 0 }
+        let port = { [cluster] in
+            cluster.instances.all.first { $0.settings.service == service }?.settings.port ?? 0
+        }
         let location = address.contains(":") ? address : "\(address):\(port())"
-        guard let instance = cluster.instances.instance(at: location), instance.location == location else {
+        guard let instance = cluster.instances.instance(at: location),
+            instance.location == location
+        else {
             driver.world.missed(location, by: Request.ownAddress)
             return answer(HTTPAnswer(nil))
         }
+
         send("GET", "/", by: client, to: instance.number, within: limit, answer: answer)
     }
 
@@ -61,11 +92,17 @@ extension Testbed {
     /// - Parameter answer: gets the addresses, with ports for SRV, or nil if the server fails or does not answer in
     ///   time, and the response code, such as `SERVFAIL`, or `no answer`.
     package func lookUp(
-        _ name: String, type: String = "A", at agent: Int, within limit: Duration,
+        _ name: String,
+        type: String = "A",
+        at agent: Int,
+        within limit: Duration,
         answer: @escaping ([String]?, _ code: String) -> Void
     ) {
         let question = DNSMessage(id: 1, asking: DNSName(name), DNSType(name: type) ?? .a)
-        guard let packet = DNSEncoder.encode(question, compresses: false) else { return answer(nil, "invalid name") }
+        guard let packet = DNSEncoder.encode(question, compresses: false) else {
+            return answer(nil, "invalid name")
+        }
+
         var isOver = false
         let end = { (message: [UInt8]?) in
             guard !isOver else { return }
@@ -75,8 +112,11 @@ extension Testbed {
             let code = reply.map { DNSResponseCode.name(of: $0.responseCode) } ?? "no answer"
             answer(isFailure ? nil : reply?.addresses, code)
         }
+
         driver.ask(packet, at: agent, answer: end)
-        if !isOver { driver.after(limit) { end(nil) } }
+        if !isOver {
+            driver.after(limit) { end(nil) }
+        }
     }
 }
 
@@ -85,12 +125,14 @@ extension DNSMessage {
     fileprivate var addresses: [String] {
         answers.compactMap { record in
             switch record.data {
-            case .address(let address): return address.description
+            case .address(let address):
+                return address.description
             case .service(let service):
                 let target = additionals.first { $0.name == service.target }
                 guard case .address(let address)? = target?.data else { return nil }
                 return address.description(port: Int(service.port))
-            default: return nil
+            default:
+                return nil
             }
         }
     }

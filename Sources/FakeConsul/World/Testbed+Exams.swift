@@ -2,7 +2,9 @@
 
 /// What exams need to know of a program: its requests, locks, services, and its calls to service instances.
 extension Testbed {
-    package func keepRequests(_ count: Int) { cluster.journal.resize(to: count) }
+    package func keepRequests(_ count: Int) {
+        cluster.journal.resize(to: count)
+    }
 
     package var newestRequest: UInt64 { cluster.journal.total }
 
@@ -15,11 +17,15 @@ extension Testbed {
     }
 
     /// Returns the calls to service instances after this number that the journal still has.
-    package func calls(after number: UInt64) -> [JournalEntry] { entries(after: number) { $0.agent >= Instance.first } }
+    package func calls(after number: UInt64) -> [JournalEntry] {
+        entries(after: number) { $0.agent >= Instance.first }
+    }
 
     private func entries(after number: UInt64, where isMeant: (JournalRecord) -> Bool) -> [JournalEntry] {
         let reader = driver.world.journalReader
-        return cluster.journal.after(number).filter(isMeant).map { JournalEntry($0, agent: reader.name(of: $0.agent)) }
+        return cluster.journal.after(number).filter(isMeant).map {
+            JournalEntry($0, agent: reader.name(of: $0.agent))
+        }
     }
 
     /// The keys that sessions hold, in order.
@@ -37,8 +43,11 @@ extension Testbed {
     /// Starts three instances of a service, which answer. Their agent is the leader, because few faults of an exam hit
     /// it.
     package func startInstances(of service: String) {
-        let settings = InstanceSettings(service), agent = leader(of: agents[0].datacenter) ?? 0
-        for _ in 1...3 { cluster.addInstance(of: settings, at: agent, isRunning: true) }
+        let settings = InstanceSettings(service)
+        let agent = leader(of: agents[0].datacenter) ?? 0
+        for _ in 1...3 {
+            cluster.addInstance(of: settings, at: agent, isRunning: true)
+        }
         driver.carryOut()
     }
 

@@ -13,7 +13,9 @@ package final class Testbed {
         package let states: [(since: Instant, phase: AgentPhase, term: UInt64)]
     }
 
-    package enum WatchedData { case none, catalog, all }
+    package enum WatchedData {
+        case none, catalog, all
+    }
 
     package let agents: [Agent]
     /// The names of the datacenters, sorted.
@@ -34,7 +36,9 @@ package final class Testbed {
     }
 
     /// Makes the agents show the metrics of agents with a data directory.
-    package func showDisks() { cluster.showsDisks = true }
+    package func showDisks() {
+        cluster.showsDisks = true
+    }
 
     /// Runs a command for a step. `done` gets the error, or nil if the command succeeded.
     package var run: (_ command: String, _ done: @escaping (String?) -> Void) -> Void = { _, done in
@@ -68,10 +72,16 @@ package final class Testbed {
             case .process(let agent, _):
                 self?.changedProcesses.insert(agent)
                 self?.changed()
-            case .became, .followed, .restored: self?.changed()
-            case .applied(let agent, _, _): self?.applied(at: agent)
-            case .answered: if self?.watchesRequests == true { self?.changed() }
-            case .saw, .asked, .fault: break
+            case .became, .followed, .restored:
+                self?.changed()
+            case .applied(let agent, _, _):
+                self?.applied(at: agent)
+            case .answered:
+                if self?.watchesRequests == true {
+                    self?.changed()
+                }
+            case .saw, .asked, .fault:
+                break
             }
         }
     }
@@ -82,9 +92,13 @@ package final class Testbed {
     package var raftMultiplier: Int { cluster.agents[0].configuration.performance.raftMultiplier }
 
     /// Returns the paths of Consul's settings with this name, such as `["performance", "raft_multiplier"]`.
-    package static func settings(named name: String) -> [[String]] { Stanza.root.paths(of: name) }
+    package static func settings(named name: String) -> [[String]] {
+        Stanza.root.paths(of: name)
+    }
 
-    package func after(_ delay: Duration, _ work: @escaping () -> Void) { driver.after(delay, work) }
+    package func after(_ delay: Duration, _ work: @escaping () -> Void) {
+        driver.after(delay, work)
+    }
 
     /// Calls `onChange` once everything that is due now has happened.
     package func changed() {
@@ -98,18 +112,24 @@ package final class Testbed {
 
     private func applied(at agent: Int) {
         switch watchedData {
-        case .none: return
-        case .all: changed()
+        case .none:
+            return
+        case .all:
+            changed()
         case .catalog:
             let index = cluster.agents[agent].server?.store.catalog.indexes.newest
-            if catalogIndexes.updateValue(index ?? 0, forKey: MachineID(agent)) != index { changed() }
+            if catalogIndexes.updateValue(index ?? 0, forKey: MachineID(agent)) != index {
+                changed()
+            }
         }
     }
 }
 
 /// The state of the cluster, for scenarios. Reading it takes no time and changes nothing.
 extension Testbed {
-    package func phase(of agent: Int) -> (phase: AgentPhase, term: UInt64) { cluster.phase(of: cluster.agents[agent]) }
+    package func phase(of agent: Int) -> (phase: AgentPhase, term: UInt64) {
+        cluster.phase(of: cluster.agents[agent])
+    }
 
     /// Returns the agents whose phase may have changed since the last call, in order.
     package func takeChangedAgents() -> [Int] {
@@ -118,25 +138,36 @@ extension Testbed {
     }
 
     /// The server that a client agent asks first; nil for a server.
-    package func askedServer(of agent: Int) -> Int? { cluster.agents[agent].askedServer }
+    package func askedServer(of agent: Int) -> Int? {
+        cluster.agents[agent].askedServer
+    }
 
     /// The running leader of a datacenter that a quorum of its Raft group follows.
     package func leader(of datacenter: String) -> Int? {
-        guard let leader = cluster.leader(of: datacenter), cluster.links[leader.machine] == .running,
-            let id = leader.server?.id, let quorum = leader.server?.raft.membership.latest.quorum
-        else { return nil }
+        guard let leader = cluster.leader(of: datacenter),
+            cluster.links[leader.machine] == .running,
+            let id = leader.server?.id,
+            let quorum = leader.server?.raft.membership.latest.quorum
+        else {
+            return nil
+        }
+
         let servers = cluster.serverAgents.filter { $0.identity.datacenter == datacenter }
-        let followers = servers.count { $0.server?.raft.leader == id && cluster.links[$0.machine] == .running }
+        let followers = servers.count {
+            $0.server?.raft.leader == id && cluster.links[$0.machine] == .running
+        }
         return followers >= quorum ? leader.number : nil
     }
 
-    package func isLeader(_ agent: Int) -> Bool { cluster.leader(of: agents[agent].datacenter)?.number == agent }
+    package func isLeader(_ agent: Int) -> Bool {
+        cluster.leader(of: agents[agent].datacenter)?.number == agent
+    }
 
     /// The state of the server that has applied the most.
     func newestStore(of datacenter: String) -> StateStore? {
-        cluster.serverAgents.filter { $0.identity.datacenter == datacenter }.max {
-            $0.server?.lastApplied ?? 0 < $1.server?.lastApplied ?? 0
-        }?.server?.store
+        cluster.serverAgents
+            .filter { $0.identity.datacenter == datacenter }
+            .max { $0.server?.lastApplied ?? 0 < $1.server?.lastApplied ?? 0 }?.server?.store
     }
 
     /// The IDs of a service's instances whose checks all pass, in order.
@@ -150,17 +181,24 @@ extension Testbed {
     }
 
     package func value(of key: String, in datacenter: String) -> String? {
-        newestStore(of: datacenter)?.kv.pairs[KVKey(key)].map { String(decoding: $0.value, as: UTF8.self) }
+        newestStore(of: datacenter)?.kv.pairs[KVKey(key)].map {
+            String(decoding: $0.value, as: UTF8.self)
+        }
     }
 
     /// The index of the newest change of a datacenter's state.
-    package func index(of datacenter: String) -> UInt64 { newestStore(of: datacenter)?.appliedIndex ?? 0 }
+    package func index(of datacenter: String) -> UInt64 {
+        newestStore(of: datacenter)?.appliedIndex ?? 0
+    }
 
     /// The number of requests to a path that agents have received; `*` matches anything.
     package func requests(to path: String) -> Int {
         var seen = counts[path] ?? (upTo: 0, count: 0)
         let match = JournalMatch(RequestMatch(path: PathPattern(path)))
-        for record in cluster.journal.after(seen.upTo) where match.matches(record, agent: "") { seen.count += 1 }
+        for record in cluster.journal.after(seen.upTo) where match.matches(record, agent: "") {
+            seen.count += 1
+        }
+
         seen.upTo = cluster.journal.total
         counts[path] = seen
         return seen.count
@@ -187,19 +225,29 @@ extension Testbed {
             guard let leader = leader(of: datacenter), let id = cluster.agents[leader].server?.id else {
                 return "\(datacenter) has no leader"
             }
+
             for server in servers {
-                if cluster.links[server.machine] != .running { return "\(server.name) is not running" }
-                if server.server?.raft.leader != id { return "\(server.name) does not follow the leader" }
+                if cluster.links[server.machine] != .running {
+                    return "\(server.name) is not running"
+                }
+                if server.server?.raft.leader != id {
+                    return "\(server.name) does not follow the leader"
+                }
             }
         }
+
         for observer in cluster.agents {
-            if cluster.gossip.lan[observer.identity.datacenter]?.seesAll(observer.number) == true { continue }
+            if cluster.gossip.lan[observer.identity.datacenter]?.seesAll(observer.number) == true {
+                continue
+            }
+
             for member in cluster.agents where member.identity.datacenter == observer.identity.datacenter {
                 if cluster.memberStatus(of: member, seenBy: observer) != .alive {
                     return "\(observer.name) does not see \(member.name)"
                 }
             }
         }
+
         return nil
     }
 
@@ -215,6 +263,7 @@ extension Testbed {
                 return "the servers of \(datacenter) have different data"
             }
         }
+
         return nil
     }
 
@@ -228,17 +277,26 @@ extension Testbed {
     package func instances(since start: Instant) -> [ServiceInstance] {
         let states = Dictionary(grouping: driver.world.history.states, by: \.agent)
         return cluster.instances.all.map { instance in
-            let all = states[instance.number] ?? [], agent = agents[instance.agent]
+            let all = states[instance.number] ?? []
+            let agent = agents[instance.agent]
             return ServiceInstance(
-                name: instance.name, service: instance.settings.service, agent: agent.name,
-                datacenter: agent.datacenter, address: instance.location,
-                states: all[(all.lastIndex { $0.since <= start } ?? 0)...].map { ($0.since, $0.phase, $0.term) })
+                name: instance.name,
+                service: instance.settings.service,
+                agent: agent.name,
+                datacenter: agent.datacenter,
+                address: instance.location,
+                states: all[(all.lastIndex { $0.since <= start } ?? 0)...].map { ($0.since, $0.phase, $0.term) }
+            )
         }
     }
 
-    package func verify(_ check: JournalCheck) -> JournalVerdict { driver.world.journalReader.verify(check) }
+    package func verify(_ check: JournalCheck) -> JournalVerdict {
+        driver.world.journalReader.verify(check)
+    }
 
-    package func isActive(fault id: String) -> Bool { FaultID(id).flatMap { cluster.faults[$0] } != nil }
+    package func isActive(fault id: String) -> Bool {
+        FaultID(id).flatMap { cluster.faults[$0] } != nil
+    }
 
     package var traceHash: String { cluster.trace.hash }
 
@@ -250,22 +308,32 @@ extension Testbed {
     ///   - recording: the target of a recording, which `endRecording` completes.
     ///   - isObserved: false if nobody will read the agents' logs and metrics.
     package convenience init(
-        simulation: JSONValue, configuration: String, seed: UInt64, recording: RecordingTarget? = nil,
+        simulation: JSONValue,
+        configuration: String,
+        seed: UInt64,
+        recording: RecordingTarget? = nil,
         isObserved: Bool = true
     ) throws(SettingError) {
         var settings: [String: ConfigurationTree.Value] = [:]
         if case .object(let members) = simulation {
-            for (name, value) in members { settings[name] = Int(value.text).map { .int($0) } ?? .string(value.text) }
+            for (name, value) in members {
+                settings[name] = Int(value.text).map { .int($0) } ?? .string(value.text)
+            }
         }
+
         var settled: AgentConfiguration
-        do throws(FormatError) { settled = try .development(configuration, simulation: settings) } catch {
+        do throws(FormatError) {
+            settled = try .development(configuration, simulation: settings)
+        } catch {
             let isAboutShape = (try? AgentConfiguration.development("", simulation: settings)) == nil
             throw SettingError(error.message, field: isAboutShape ? "datacenters" : "config")
         }
+
         // The agents' logs are never read here.
         settled.log.levelName = "ERROR"
         settled.isObserved = isObserved
         var plan = WorldPlan(settled, seed: seed)
+
         // Scenarios begin with leaders, even if the configuration asks for a cold start.
         plan.startsCold = false
         plan.recording = recording
@@ -277,10 +345,13 @@ extension Testbed {
             case .stop(let agent, _):
                 embedded.world.recorder?.end()
                 embedded.world.cluster.crash(embedded.world.cluster.agents[agent])
-            case .probe(let id, _): embedded.world.report(.probe(id, ProbeResult(status: .passing, output: "")))
-            default: _ = embedded.world.carryOutAlone(effect)
+            case .probe(let id, _):
+                embedded.world.report(.probe(id, ProbeResult(status: .passing, output: "")))
+            default:
+                _ = embedded.world.carryOutAlone(effect)
             }
         }
+
         embedded.carryOut()
     }
 
@@ -288,10 +359,14 @@ extension Testbed {
     private static let start = Instant(nanoseconds: 1_767_603_600_000_000_000)
 
     /// Writes out the rest of the recording, if there is one.
-    package func endRecording() { driver.world.recorder?.end(because: "the scenario is over") }
+    package func endRecording() {
+        driver.world.recorder?.end(because: "the scenario is over")
+    }
 
     /// Cancels all timers. They hold the scenario, which holds the testbed, so neither would be freed.
-    package func cancelTimers() { (driver as? EmbeddedWorld)?.cancelAll() }
+    package func cancelTimers() {
+        (driver as? EmbeddedWorld)?.cancelAll()
+    }
 
     /// Moves the clock from event to event until the condition holds. Returns false if it does not hold in time.
     package func advance(within limit: Duration, until condition: () -> Bool) -> Bool {
@@ -299,7 +374,9 @@ extension Testbed {
         return embedded.advance(within: limit, until: condition)
     }
 
-    package func advance(by duration: Duration) { (driver as? EmbeddedWorld)?.advance(by: duration) }
+    package func advance(by duration: Duration) {
+        (driver as? EmbeddedWorld)?.advance(by: duration)
+    }
 
     /// Checks a fault against the agents of the cluster. Who leads by then is not known yet.
     package func check(_ fault: Fault) throws(SettingError) {
@@ -311,7 +388,9 @@ extension Testbed {
                     _ = try fault.target(&aim)
                 }
             }
-        } catch { throw SettingError(fault.inScenario(error.reason)) }
+        } catch {
+            throw SettingError(fault.inScenario(error.reason))
+        }
     }
 
     package func check(_ selector: Selector) throws(SettingError) {
@@ -322,11 +401,17 @@ extension Testbed {
         try rule.match.check(among: agents.map(\.name), cluster.instances.all.map(\.name))
     }
 
-    package func check(_ match: JournalMatch) throws(SettingError) { try driver.world.journalReader.check(match) }
+    package func check(_ match: JournalMatch) throws(SettingError) {
+        try driver.world.journalReader.check(match)
+    }
 
     private func check(_ take: (inout Aim) throws(FaultRefusal) -> Void) throws(SettingError) {
         var aim = Aim(at: cluster.roster, random: SeededRandom(seed: 0))
-        do throws(FaultRefusal) { try take(&aim) } catch { throw SettingError(error.description) }
+        do throws(FaultRefusal) {
+            try take(&aim)
+        } catch {
+            throw SettingError(error.description)
+        }
     }
 }
 

@@ -14,19 +14,26 @@ extension World {
     /// Ends a failure, even if it was produced several times.
     ///
     /// - Returns: False if it was not active.
-    @discardableResult func endFailure(_ name: String) -> Bool {
+    @discardableResult
+    func endFailure(_ name: String) -> Bool {
         let ended = failures.filter { $0.name == name }
         failures.removeAll { $0.name == name }
-        for setup in ended.reversed() { end(setup) }
+        for setup in ended.reversed() {
+            end(setup)
+        }
         return !ended.isEmpty
     }
 
     /// Repairs everything: undoes all faults, ends all failures, removes all wire rules.
     ///
     /// - Returns: the faults that were active.
-    @discardableResult func healAll() -> [FaultState] {
+    @discardableResult
+    func healAll() -> [FaultState] {
         let undone = cluster.healAll()
-        for name in activeFailures { endFailure(name) }
+        for name in activeFailures {
+            endFailure(name)
+        }
+
         removeAllRules()
         cluster.settle()
         return undone
@@ -38,43 +45,71 @@ extension World {
     func produce(_ failure: Failure) throws(SettingError) -> FailureSetup {
         var setup = FailureSetup(name: failure.name)
         do throws(SettingError) {
-            for step in try steps(of: failure) { try carryOut(step, of: failure, into: &setup) }
+            for step in try steps(of: failure) {
+                try carryOut(step, of: failure, into: &setup)
+            }
         } catch {
             end(setup)
             throw error
         }
+
         cluster.settle()
         return setup
     }
 
     /// Undoes what a failure has set up. Its effects on the state remain.
     func end(_ setup: FailureSetup) {
-        for rule in setup.rules { removeRule(rule) }
-        for fault in setup.faults.reversed() { cluster.undo(fault) }
-        for request in setup.requests { order(request) }
+        for rule in setup.rules {
+            removeRule(rule)
+        }
+
+        for fault in setup.faults.reversed() {
+            cluster.undo(fault)
+        }
+
+        for request in setup.requests {
+            order(request)
+        }
+
         if let flap = setup.flap {
-            if let next = flap.next { cluster.machines.cancel(next) }
+            if let next = flap.next {
+                cluster.machines.cancel(next)
+            }
             setGossip(of: flap.agent, isOn: true)
         }
+
         cluster.settle()
     }
 
     private func steps(of failure: Failure) throws(SettingError) -> [FailureStep] {
         let datacenters = Set(cluster.agents.map(\.identity.datacenter))
-        if let steps = failure.datacenters, datacenters.count > 1 { return steps }
-        if let steps = failure.clients, cluster.agents.contains(where: { !$0.identity.isServer }) { return steps }
+        if let steps = failure.datacenters, datacenters.count > 1 {
+            return steps
+        }
+        if let steps = failure.clients, cluster.agents.contains(where: { !$0.identity.isServer }) {
+            return steps
+        }
+
         let first = cluster.agents[0].identity.datacenter
         let servers = cluster.agents.count { $0.identity.isServer && $0.identity.datacenter == first }
-        if let steps = failure.servers, servers > 1 { return steps }
+        if let steps = failure.servers, servers > 1 {
+            return steps
+        }
+
         guard let steps = failure.alone else {
             throw SettingError(
-                failure.servers == nil ? failure.summary : "\(failure.name) needs a cluster with several servers")
+                failure.servers == nil ? failure.summary : "\(failure.name) needs a cluster with several servers"
+            )
         }
+
         return steps
     }
 
-    private func carryOut(_ step: FailureStep, of failure: Failure, into setup: inout FailureSetup) throws(SettingError)
-    {
+    private func carryOut(
+        _ step: FailureStep,
+        of failure: Failure,
+        into setup: inout FailureSetup
+    ) throws(SettingError) {
         switch step {
         case .rule(var rule):
             rule.id = freeRuleName(failure.name)
@@ -83,25 +118,41 @@ extension World {
                 condition.rule == .equal("{datacenter}") ? .equal(condition.name, datacenter) : condition
             }
             setup.rules.append(try addRule(rule))
-        case .fault(let fault): try inject(fault, into: &setup)
+        case .fault(let fault):
+            try inject(fault, into: &setup)
         case .request(let method, let target, let body, let undo):
             order(method, target, body)
-            if let undo, let request = undoing(method, target, undo) { setup.requests.append(request) }
-        case .work(.forgetRegistrations): forgetRegistrations()
+            if let undo, let request = undoing(method, target, undo) {
+                setup.requests.append(request)
+            }
+        case .work(.forgetRegistrations):
+            forgetRegistrations()
         case .work(.expireChecks):
             for (number, agent) in cluster.agents.enumerated() {
                 for runner in agent.local.runners.all where runner.kind == .ttl {
                     let body = #"{"Status":"critical","Output":"TTL expired"}"#
-                    order("PUT", "/v1/agent/check/update/" + escaped(runner.run.checkID), body, at: number)
+                    order(
+                        "PUT",
+                        "/v1/agent/check/update/" + escaped(runner.run.checkID),
+                        body,
+                        at: number
+                    )
                 }
             }
         case .work(.destroySessions):
             let sessions = cluster.serverAgents.compactMap { $0.server?.store.sessions.all }.first ?? []
-            for session in sessions { order("PUT", "/v1/session/destroy/" + session.id) }
+            for session in sessions {
+                order("PUT", "/v1/session/destroy/" + session.id)
+            }
         case .work(.abandonQueries):
-            for agent in cluster.serverAgents { cluster.abandonQueries(on: agent)() }
-            for agent in cluster.agents { cluster.abandonViewQueries(of: agent) }
-        case .work(.lowerIndexes): try lowerIndexes(for: failure)
+            for agent in cluster.serverAgents {
+                cluster.abandonQueries(on: agent)()
+            }
+            for agent in cluster.agents {
+                cluster.abandonViewQueries(of: agent)
+            }
+        case .work(.lowerIndexes):
+            try lowerIndexes(for: failure)
         case .work(.cutDatacenters):
             let first = cluster.agents[0].identity.datacenter
             try inject(.partition([[Selector.all.in(first)]]), into: &setup)
@@ -110,7 +161,8 @@ extension World {
             let flap = GossipFlap(of: members.firstIndex { !$0.isServer } ?? members.firstIndex { !$0.isLeader } ?? 0)
             setup.flap = flap
             flapGossip(flap, isOn: false)
-        case .work(.nothing): break
+        case .work(.nothing):
+            break
         }
     }
 
@@ -125,9 +177,16 @@ extension World {
     private func setGossip(of number: Int, isOn: Bool) {
         let agent = cluster.agents[number]
         // The gossip of a frozen process returns with the process.
-        if isOn, cluster.links[agent.machine] != .running { return }
+        if isOn, cluster.links[agent.machine] != .running {
+            return
+        }
+
         cluster.gossip(of: agent) { pool, now in
-            if isOn { pool.resumed(number, at: now) } else { pool.froze(number, at: now) }
+            if isOn {
+                pool.resumed(number, at: now)
+            } else {
+                pool.froze(number, at: now)
+            }
         }
     }
 
@@ -138,20 +197,31 @@ extension World {
                 refusal = nil
                 cluster.restoreLowerIndexes(on: leader) { refusal = $0?.message }
             }
-            if let refusal { throw SettingError("\(failure.name) needs a cluster that accepts writes: \(refusal)") }
+
+            if let refusal {
+                throw SettingError("\(failure.name) needs a cluster that accepts writes: \(refusal)")
+            }
         }
     }
 
     private func inject(_ fault: Fault, into setup: inout FailureSetup) throws(SettingError) {
-        do throws(FaultRefusal) { setup.faults.append(try cluster.inject(Injection(fault)).id) } catch {
+        do throws(FaultRefusal) {
+            setup.faults.append(try cluster.inject(Injection(fault)).id)
+        } catch {
             throw SettingError(error.description)
         }
     }
 
     private func freeRuleName(_ name: String) -> String {
-        if wire.desk.entry(name) == nil { return name }
+        if wire.desk.entry(name) == nil {
+            return name
+        }
+
         var number = 2
-        while wire.desk.entry("\(name)-\(number)") != nil { number += 1 }
+        while wire.desk.entry("\(name)-\(number)") != nil {
+            number += 1
+        }
+
         return "\(name)-\(number)"
     }
 
@@ -163,13 +233,16 @@ extension World {
             where service.service != nil && !service.isDeleted && cluster.instances.named(id) == nil {
                 order("PUT", "/v1/agent/service/deregister/" + escaped(id), at: number)
             }
+
             for (id, check) in state.checks.pairs where check.check?.serviceID.isEmpty == true && !check.isDeleted {
                 order("PUT", "/v1/agent/check/deregister/" + escaped(id), at: number)
             }
         }
     }
 
-    private func escaped(_ id: String) -> String { PercentEncoding.encodePath(id) }
+    private func escaped(_ id: String) -> String {
+        PercentEncoding.encodePath(id)
+    }
 
     // MARK: Requests of the simulation itself
 
@@ -185,7 +258,9 @@ extension World {
     private func order(_ method: String, _ target: String, _ body: String = "", at agent: Int? = nil) {
         let node = cluster.agents[agent ?? clientsAgent].identity.nodeName
         let body = body.split(separator: "{node}", omittingEmptySubsequences: false).joined(separator: node)
-        guard let request = Request(method: method, target: target, headers: [], body: Array(body.utf8)) else { return }
+        guard let request = Request(method: method, target: target, headers: [], body: Array(body.utf8)) else {
+            return
+        }
         order(request, at: agent)
     }
 
@@ -202,6 +277,11 @@ extension World {
     private func undoing(_ method: String, _ target: String, _ undo: String) -> Request? {
         undo.hasPrefix("/")
             ? Request(method: method, target: undo, headers: [], body: [])
-            : Request(method: method, target: "/v1/catalog/deregister", headers: [], body: Array(undo.utf8))
+            : Request(
+                method: method,
+                target: "/v1/catalog/deregister",
+                headers: [],
+                body: Array(undo.utf8)
+            )
     }
 }

@@ -11,9 +11,12 @@ struct Wire {
 
     mutating func noLongerWaiting(after effect: Effect) {
         switch effect {
-        case .respond(let id, _), .end(let id), .hangUp(let id, _, _), .drop(let id): waiting[id] = nil
-        case .refuseConnections(let agent), .closePort(let agent): waiting = waiting.filter { $0.value.agent != agent }
-        default: break
+        case .respond(let id, _), .end(let id), .hangUp(let id, _, _), .drop(let id):
+            waiting[id] = nil
+        case .refuseConnections(let agent), .closePort(let agent):
+            waiting = waiting.filter { $0.value.agent != agent }
+        default:
+            break
         }
     }
 }
@@ -58,16 +61,25 @@ extension World {
         let entry = try wire.desk.add(rule, at: cluster.now)
         if let lifetime = entry.rule.lifetime {
             schedule(after: lifetime) { [unowned self] in
-                if let entry = wire.desk.remove(serial: entry.serial) { ended(entry) }
+                if let entry = wire.desk.remove(serial: entry.serial) {
+                    ended(entry)
+                }
             }
         }
+
         history.began(entry)
-        if entry.refuses { updateListeners() }
+        if entry.refuses {
+            updateListeners()
+        }
+
         if rule.alsoWaiting {
             for id in wire.waiting.keys.inOrder where cluster.requests.open.contains(id) {
-                if let (request, agent) = wire.waiting[id] { meet(request, id: id, at: agent, only: entry.serial) }
+                if let (request, agent) = wire.waiting[id] {
+                    meet(request, id: id, at: agent, only: entry.serial)
+                }
             }
         }
+
         return entry.rule.id
     }
 
@@ -75,19 +87,28 @@ extension World {
     /// later answers.
     ///
     /// - Returns: False if there is no such rule.
-    @discardableResult func removeRule(_ id: String) -> Bool {
+    @discardableResult
+    func removeRule(_ id: String) -> Bool {
         guard let entry = wire.desk.remove(id) else { return false }
         ended(entry)
         return true
     }
 
-    func removeAllRules() { for entry in wire.desk.entries { removeRule(entry.rule.id) } }
+    func removeAllRules() {
+        for entry in wire.desk.entries {
+            removeRule(entry.rule.id)
+        }
+    }
 
     func ended(_ entry: WireRuleTable.Entry) {
         history.ended(entry, at: cluster.now)
-        if entry.refuses { updateListeners() }
+        if entry.refuses {
+            updateListeners()
+        }
+
         for id in wire.cases.filter({ $0.value.hit.serial == entry.serial }).keys.inOrder {
             guard let item = wire.cases[id] else { continue }
+
             if item.phase == .hanging {
                 wire.cases[id] = nil
                 _ = cluster.clientHungUp(id)
@@ -97,7 +118,10 @@ extension World {
                 var request = item.request
                 request.hidesData = false
                 wire.waiting[id] = (request, item.agent)
-                if item.request.hidesData, !cluster.clientHungUp(id) { askAgain(request, id: id, at: item.agent) }
+
+                if item.request.hidesData, !cluster.clientHungUp(id) {
+                    askAgain(request, id: id, at: item.agent)
+                }
             }
         }
     }
@@ -106,38 +130,63 @@ extension World {
     private func updateListeners() {
         for agent in Array(cluster.agents.indices) + cluster.instances.all.map(\.number) {
             let refuses = wire.desk.refuses(cluster.name(of: agent), isInstance: agent >= Instance.first)
-            if refuses == refusingAgents.contains(agent) { continue }
-            if refuses { refusingAgents.insert(agent) } else { refusingAgents.remove(agent) }
+            if refuses == refusingAgents.contains(agent) {
+                continue
+            }
+
+            if refuses {
+                refusingAgents.insert(agent)
+            } else {
+                refusingAgents.remove(agent)
+            }
+
             cluster.effects.append(refuses ? .closePort(agent: agent) : .openPort(agent: agent))
-            if agent >= Instance.first { cluster.effects.append(.adjustConnections(instance: agent)) }
+            if agent >= Instance.first {
+                cluster.effects.append(.adjustConnections(instance: agent))
+            }
         }
     }
 
     // MARK: Requests
 
     func receivedOnWire(_ request: Request, id: RequestID, at agent: Int) {
-        if !meet(request, id: id, at: agent) { ask(request, id: id, at: agent) }
+        if !meet(request, id: id, at: agent) {
+            ask(request, id: id, at: agent)
+        }
     }
 
     /// Applies the first matching rule to a request.
     ///
     /// - Parameter serial: The only rule to try, for a request that Consul already has; nil for a new request.
     /// - Returns: False if no rule matches.
-    @discardableResult private func meet(_ request: Request, id: RequestID, at agent: Int, only serial: UInt64? = nil)
-        -> Bool
-    {
+    @discardableResult
+    private func meet(
+        _ request: Request,
+        id: RequestID,
+        at agent: Int,
+        only serial: UInt64? = nil
+    ) -> Bool {
         let hit = wire.desk.hit(
-            request, agent: cluster.name(of: agent), isInstance: agent >= Instance.first, at: cluster.now, only: serial)
+            request,
+            agent: cluster.name(of: agent),
+            isInstance: agent >= Instance.first,
+            at: cluster.now,
+            only: serial
+        )
+
         guard let hit else { return false }
+
         wire.waiting[id] = nil
         cluster.journal.met(id, rule: hit.rule)
         var item = WireCase(hit: hit, request: request, agent: agent)
         item.request.hidesData = hit.plan.hidesData && request.readsData
+
         switch hit.plan.start {
         case .consul, .refuse: item.substitute = hit.remembered
         case .answer(let answer), .limit(_, let answer): item.substitute = response(answer, to: item)
         case .hang: item.phase = .hanging
         }
+
         begin(item, id, isNew: serial == nil)
         return true
     }
@@ -145,33 +194,50 @@ extension World {
     private func begin(_ item: WireCase, _ id: RequestID, isNew: Bool) {
         var item = item
         let plan = item.hit.plan
+
         /// Keeps the request from Consul. Returns false if Consul carries it out all the same.
         func withdraw() -> Bool {
-            if isNew { return !plan.carriesOut }
-            if plan.carriesOut && item.request.method != .get || cluster.clientHungUp(id) { return false }
+            if isNew {
+                return !plan.carriesOut
+            }
+            if plan.carriesOut && item.request.method != .get || cluster.clientHungUp(id) {
+                return false
+            }
+
             cluster.journal.woke(id, .rule, now: cluster.now)
             return true
         }
+
         if item.phase == .hanging {
             wire.cases[id] = item
-            if !withdraw(), isNew { ask(item.request, id: id, at: item.agent) }
+            if !withdraw(), isNew {
+                ask(item.request, id: id, at: item.agent)
+            }
             return
         }
+
         if let answer = item.substitute ?? (plan.manner.hidesAnswer ? Response() : nil), withdraw() {
             return respond(with: answer, to: item, id)
         }
         if let (after, _) = plan.interrupt, item.blocks {
             item.timer = schedule(after: after) { [unowned self] in interrupt(id) }
         }
+
         wire.cases[id] = item
-        if isNew { return ask(item.request, id: id, at: item.agent) }
-        if item.request.hidesData, !cluster.clientHungUp(id) { askAgain(item.request, id: id, at: item.agent) }
+        if isNew {
+            return ask(item.request, id: id, at: item.agent)
+        }
+        if item.request.hidesData, !cluster.clientHungUp(id) {
+            askAgain(item.request, id: id, at: item.agent)
+        }
     }
 
     /// Asks Consul once more for a client that already waits. A blocking query waits only for the rest of its time.
     private func askAgain(_ request: Request, id: RequestID, at agent: Int) {
         var request = request
-        if let sent = cluster.journal.open(id)?.at { request.shortenWait(by: cluster.now - sent) }
+        if let sent = cluster.journal.open(id)?.at {
+            request.shortenWait(by: cluster.now - sent)
+        }
         ask(request, id: id, at: agent)
     }
 
@@ -181,9 +247,17 @@ extension World {
     func clientHungUpOnWire(_ id: RequestID) -> Bool? {
         wire.waiting[id] = nil
         guard let item = wire.cases[id] else { return nil }
-        if item.phase == .asked, cluster.clientHungUp(id) { return true }
-        if item.phase == .hanging { _ = cluster.clientHungUp(id) }
-        if let timer = item.timer { cluster.machines.cancel(timer) }
+
+        if item.phase == .asked, cluster.clientHungUp(id) {
+            return true
+        }
+        if item.phase == .hanging {
+            _ = cluster.clientHungUp(id)
+        }
+        if let timer = item.timer {
+            cluster.machines.cancel(timer)
+        }
+
         wire.cases[id] = nil
         return false
     }

@@ -16,6 +16,7 @@ extension World {
                 out.append(effect)
             }
         }
+
         return out
     }
 
@@ -29,7 +30,9 @@ extension World {
     }
 
     func forget(_ id: RequestID) {
-        if let timer = wire.cases.removeValue(forKey: id)?.timer { cluster.machines.cancel(timer) }
+        if let timer = wire.cases.removeValue(forKey: id)?.timer {
+            cluster.machines.cancel(timer)
+        }
     }
 
     /// Handles Consul's answer to a request that matched a rule.
@@ -37,18 +40,24 @@ extension World {
         // A hanging request is carried out, but not answered.
         guard item.phase == .asked else { return }
         wire.cases[id] = nil
-        if let key = item.hit.remembersAs { wire.desk.remember(response, as: key, serial: item.hit.serial) }
+        if let key = item.hit.remembersAs {
+            wire.desk.remember(response, as: key, serial: item.hit.serial)
+        }
         respond(with: item.substitute ?? response, to: item, id)
     }
 
     func respond(with response: Response, to item: WireCase, _ id: RequestID) {
         var item = item
         var rewritten = response
-        if let timer = item.timer { cluster.machines.cancel(timer) }
+        if let timer = item.timer {
+            cluster.machines.cancel(timer)
+        }
+
         WireRewrite.apply(item.hit.plan.rewrites, to: &rewritten, for: item.request)
         let response = rewritten
         let delay = item.hit.plan.delay.map { $0.draw(from: &wireRandom) } ?? .zero
         guard delay > .zero else { return deliver(response, of: item, id) }
+
         item.phase = .answering
         item.timer = schedule(after: delay) { [unowned self, item] in deliver(response, of: item, id) }
         wire.cases[id] = item
@@ -70,9 +79,12 @@ extension World {
             var response = response
             response.headers[.contentLength] = String(max(0, response.body.count + by))
             cluster.effects.append(.hangUp(id, .answerAndClose, response))
-        case .reset(nil): cluster.effects.append(.hangUp(id, .reset, response))
-        case .reset(let bytes?): cluster.effects.append(.hangUp(id, .resetWithin(afterBytes: bytes), response))
-        case .emptyReply: cluster.effects.append(.hangUp(id, .emptyReply, response))
+        case .reset(nil):
+            cluster.effects.append(.hangUp(id, .reset, response))
+        case .reset(let bytes?):
+            cluster.effects.append(.hangUp(id, .resetWithin(afterBytes: bytes), response))
+        case .emptyReply:
+            cluster.effects.append(.hangUp(id, .emptyReply, response))
         case .garbage(let count):
             var bytes = wireRandom.bytes(count)
             // Set the high bit, so that no client takes the byte for the H of HTTP.
@@ -82,7 +94,12 @@ extension World {
     }
 
     private func continueDrip(
-        _ response: Response, of item: WireCase, _ id: RequestID, from start: Int, bytes: Int, every: Duration
+        _ response: Response,
+        of item: WireCase,
+        _ id: RequestID,
+        from start: Int,
+        bytes: Int,
+        every: Duration
     ) {
         let end = min(response.body.count, start + bytes)
         cluster.effects.append(.send(id, Array(response.body[start..<end])))
@@ -91,6 +108,7 @@ extension World {
             cluster.effects.append(.end(id))
             return
         }
+
         var item = item
         item.phase = .answering
         item.timer = schedule(after: every) { [unowned self, item] in
@@ -103,26 +121,46 @@ extension World {
         var response = Response(status: answer.status)
         if answer.looksLikeConsul, item.agent < Instance.first {
             response = Stamp.response(
-                Reply(answer.status), facts: nil, form: ResponseForm(), agent: cluster.agents[item.agent])
+                Reply(answer.status),
+                facts: nil,
+                form: ResponseForm(),
+                agent: cluster.agents[item.agent]
+            )
         }
-        for field in answer.headers { response.headers[HTTPHeader(field.name)] = field.value }
+
+        for field in answer.headers {
+            response.headers[HTTPHeader(field.name)] = field.value
+        }
+
         response.body = answer.body
         if !answer.body.isEmpty, response.headers[.contentType] == nil {
             response.headers.add(.contentType, "text/plain; charset=utf-8")
         }
+
         return response
     }
 
-    @discardableResult func schedule(after delay: Duration, _ event: @escaping () -> Void) -> EventID {
+    @discardableResult
+    func schedule(after delay: Duration, _ event: @escaping () -> Void) -> EventID {
         cluster.machines.schedule(at: cluster.now + delay, event)
     }
 
     func interrupt(_ id: RequestID) {
-        guard var item = wire.cases[id], item.phase == .asked, let (_, what) = item.hit.plan.interrupt else { return }
+        guard var item = wire.cases[id],
+            item.phase == .asked,
+            let (_, what) = item.hit.plan.interrupt
+        else {
+            return
+        }
+
         item.timer = nil
         wire.cases[id] = item
+
         // A write that is already in the log will be answered soon.
-        if cluster.clientHungUp(id) { return }
+        if cluster.clientHungUp(id) {
+            return
+        }
+
         cluster.journal.woke(id, .rule, now: cluster.now)
         switch what {
         case .answer(let answer): respond(with: response(answer, to: item), to: item, id)
@@ -134,7 +172,9 @@ extension World {
 extension Request {
     fileprivate var withoutBlocking: Request {
         var request = self
-        let parameters = query.pairs.filter { $0.name != "index" && $0.name != "wait" && $0.name != "hash" }
+        let parameters = query.pairs.filter {
+            $0.name != "index" && $0.name != "wait" && $0.name != "hash"
+        }
         request.query = QueryParameters(pairs: parameters)
         request.rawQuery = request.query.encoded
         return request

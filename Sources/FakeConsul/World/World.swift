@@ -44,32 +44,46 @@ final class World {
         dns = DNSResponder(cluster: cluster)
         wireRandom = cluster.random.fork("wire")
         wire = Wire(desk: WireRuleTable(random: wireRandom))
+
         if past == .zero {
-            for agent in plan.agents { cluster.start(agent) }
+            for agent in plan.agents {
+                cluster.start(agent)
+            }
             cluster.topologyChanged()
         } else {
             start(plan.agents, until: now)
         }
+
         cluster.begin(plan.agents.first?.configuration.simulation.instances ?? [], at: plan.places)
         cluster.advance(to: now)
-        if past > .zero { cluster.restartRebalancing() }
+
+        if past > .zero {
+            cluster.restartRebalancing()
+        }
+
         // Clients must see a lone server as newly started, although it already has a leader. This affects autopilot for
         // two seconds, the catalog overview for nine, and the first coordinate, which comes after 30 seconds. The
         // metrics of certificates have no value until a real server would have been elected.
         if plan.agents.count == 1 {
-            if past > .zero { awaitSecondSync(of: cluster.agents[0]) }
+            if past > .zero {
+                awaitSecondSync(of: cluster.agents[0])
+            }
+
             cluster.agents[0].coordinates?.restartTimer()
             cluster.agents[0].server?.autopilot.begin(at: now)
             cluster.agents[0].server?.overview.restart(at: now)
             cluster.agents[0].server?.expiryGauge.restart(at: now)
         }
+
         history.begin(cluster)
         recorder = plan.recording.map { Recorder(plan, $0, of: cluster) }
     }
 
     /// Goes on with another cluster, which has the same agents. There must be no faults on the wire.
     func replace(_ new: Cluster) {
-        (cluster, api, dns) = (new, API(cluster: new, routes: Self.routes), DNSResponder(cluster: new))
+        cluster = new
+        api = API(cluster: new, routes: Self.routes)
+        dns = DNSResponder(cluster: new)
         new.observer = { [history, unowned new] in history.note($0, in: new) }
         wireRandom = new.random.fork("wire")
         wire = Wire(desk: WireRuleTable(random: wireRandom))
@@ -80,7 +94,9 @@ final class World {
     /// Puts an agent into the state before its second full sync, which a new agent of Consul begins within three
     /// seconds. Until then, results of checks don't reach the catalog on their own.
     private func awaitSecondSync(of agent: Agent) {
-        cluster.withLocal(of: agent) { $0.restartSync(after: LocalAntiEntropy.serverUpInterval / 2, at: cluster.now) }
+        cluster.withLocal(of: agent) {
+            $0.restartSync(after: LocalAntiEntropy.serverUpInterval / 2, at: cluster.now)
+        }
     }
 
     /// Starts a cluster in the past. The services and checks of its configuration are registered late, so that no check
@@ -92,10 +108,15 @@ final class World {
             bare.configuration.nodeChecks = []
             cluster.start(bare)
         }
+
         cluster.topologyChanged()
         cluster.advance(to: now - .seconds(1))
+
         for (agent, plan) in zip(cluster.agents, agents) {
-            guard !plan.configuration.services.isEmpty || !plan.configuration.nodeChecks.isEmpty else { continue }
+            guard !plan.configuration.services.isEmpty || !plan.configuration.nodeChecks.isEmpty else {
+                continue
+            }
+
             agent.configuration = plan.configuration
             cluster.withLocal(of: agent) { local in
                 local.restartSync(after: .milliseconds(500), at: cluster.now)
@@ -120,19 +141,31 @@ final class World {
 
     /// Handles news from outside: a DNS message, or the result of an effect.
     func report(_ fact: Fact) {
-        if divert(fact) { return }
+        if divert(fact) {
+            return
+        }
+
         switch fact {
         case .dns(let packet, let id, let agent, let isTCP, let client):
             dns.received(packet, id: id, at: cluster.agents[agent], isTCP: isTCP, client: client)
-        case .resolverAnswer(let number, let answer): dns.exchanged(number, answer)
-        case .probe(let id, let result): cluster.probed(id, result)
-        case .command(let id, let news): cluster.commandReported(id, news)
-        case .relay(let id, let answer?) where id.slot == RequestID.tunnelSlot: ended(id, answer)
-        case .relay(let id, let answer): cluster.relayed(id, answer)
-        case .fetched(let agent, let request, let result): cluster.fetched(request, at: agent, result)
-        case .reported(let number, let failure): cluster.requests.reported(number)?(failure)
-        default: break
+        case .resolverAnswer(let number, let answer):
+            dns.exchanged(number, answer)
+        case .probe(let id, let result):
+            cluster.probed(id, result)
+        case .command(let id, let news):
+            cluster.commandReported(id, news)
+        case .relay(let id, let answer?) where id.slot == RequestID.tunnelSlot:
+            ended(id, answer)
+        case .relay(let id, let answer):
+            cluster.relayed(id, answer)
+        case .fetched(let agent, let request, let result):
+            cluster.fetched(request, at: agent, result)
+        case .reported(let number, let failure):
+            cluster.requests.reported(number)?(failure)
+        default:
+            break
         }
+
         cluster.settle()
     }
 
@@ -140,70 +173,113 @@ final class World {
     /// no effect.
     func take(_ fact: Fact) throws(FormatError) {
         switch fact {
-        case .request(let request, let id, let agent?): received(request, id: id, at: agent)
-        case .request(let request, let id, nil): receivedControl(request, id: id)
-        case .dns, .resolverAnswer, .probe, .command, .relay, .fetched, .reported: report(fact)
-        case .hangUp(let id): _ = clientHungUp(id)
+        case .request(let request, let id, let agent?):
+            received(request, id: id, at: agent)
+        case .request(let request, let id, nil):
+            receivedControl(request, id: id)
+        case .dns, .resolverAnswer, .probe, .command, .relay, .fetched, .reported:
+            report(fact)
+        case .hangUp(let id):
+            _ = clientHungUp(id)
         case .reload(let agent, let record, let files):
-            reload(agent, with: try record.map { (record) throws(FormatError) in try record.load() }, files)
-        case .joined(let process, let agents): try joined(process, with: agents)
-        case .ended(let process): ended(process)
-        case .hung(let process, let isOver): hung(process, isOver: isOver)
-        case .leaving(let process): leaves(process)
-        case .terminating(let process): terminates(process)
-        case .missed(let location, let client): missed(location, by: client)
-        case .checkpoint(nil): try takeCheckpoint()
+            reload(
+                agent,
+                with: try record.map { (record) throws(FormatError) in try record.load() },
+                files
+            )
+        case .joined(let process, let agents):
+            try joined(process, with: agents)
+        case .ended(let process):
+            ended(process)
+        case .hung(let process, let isOver):
+            hung(process, isOver: isOver)
+        case .leaving(let process):
+            leaves(process)
+        case .terminating(let process):
+            terminates(process)
+        case .missed(let location, let client):
+            missed(location, by: client)
+        case .checkpoint(nil):
+            try takeCheckpoint()
         case .checkpoint(let saved?):
             recorder?.note(fact)
             try resume(from: saved)
-        case .heartbeats, .file, .effects, .end: break
+        case .heartbeats, .file, .effects, .end:
+            break
         }
     }
 
     /// Handles a request to an agent. The answer is among the effects, now or later.
     func received(_ request: Request, id: RequestID, at agent: Int) {
-        if divert(.request(request, id, agent: agent)) { return }
+        if divert(.request(request, id, agent: agent)) {
+            return
+        }
+
         if refusingAgents.contains(agent) {
             // Only requests without a socket get here, because the listener is closed.
-            if agent >= Instance.first { cluster.journal.began(request, id: id, at: agent, now: cluster.now) }
+            if agent >= Instance.first {
+                cluster.journal.began(request, id: id, at: agent, now: cluster.now)
+            }
             return cluster.effects.append(.hangUp(id, .reset, Response()))
         }
+
         cluster.journal.began(request, id: id, at: agent, now: cluster.now)
-        if wire.isIdle { ask(request, id: id, at: agent) } else { receivedOnWire(request, id: id, at: agent) }
+        if wire.isIdle {
+            ask(request, id: id, at: agent)
+        } else {
+            receivedOnWire(request, id: id, at: agent)
+        }
+
         cluster.settle()
-        if wire.cases[id] == nil, cluster.requests.open.contains(id) { wire.waiting[id] = (request, agent) }
+        if wire.cases[id] == nil, cluster.requests.open.contains(id) {
+            wire.waiting[id] = (request, agent)
+        }
     }
 
     func receivedControl(_ request: Request, id: RequestID, access: SimAccess = SimAccess()) {
         if let share, request.method != .get, access.refusal(of: request) == nil {
             return share(.request(request.withoutHeaders, id, agent: nil))
         }
-        if let recorder, request.method != .get, request.bodyFault == nil, access.refusal(of: request) == nil {
+
+        if let recorder,
+            request.method != .get,
+            request.bodyFault == nil,
+            access.refusal(of: request) == nil
+        {
             recorder.note(.request(request.withoutHeaders, id, agent: nil))
         }
+
         SimAPI.received(request, id: id, access: access, world: self)
         cluster.settle()
     }
 
     func ask(_ request: Request, id: RequestID, at number: Int) {
-        if let instance = cluster.instances[number] { return call(instance, request, id: id) }
+        if let instance = cluster.instances[number] {
+            return call(instance, request, id: id)
+        }
+
         let agent = cluster.agents[number]
         cluster.accepted(id, at: agent)
+
         switch cluster.links[agent.machine] {
-        case .running: handle(request, id: id, at: agent)
+        case .running:
+            handle(request, id: id, at: agent)
         case .frozen:
             cluster.machines.hold(on: agent.machine) { [unowned self] in
                 handle(request, id: id, at: agent)
             } dropped: { [unowned self] in
                 cluster.drop(id)
             }
-        case .dead: cluster.drop(id)
+        case .dead:
+            cluster.drop(id)
         }
     }
 
     private func handle(_ request: Request, id: RequestID, at agent: Agent) {
         guard let gray = agent.faults.gray else { return api.received(request, id: id, at: agent) }
-        cluster.received(id, at: agent, gray) { [unowned self] in api.received(request, id: id, at: agent) }
+        cluster.received(id, at: agent, gray) { [unowned self] in
+            api.received(request, id: id, at: agent)
+        }
     }
 
     /// Handles a client that has disconnected or will send nothing more. As in Consul, most waiting requests continue,
@@ -212,17 +288,27 @@ final class World {
     /// - Returns: True if an answer will still be sent.
     func clientHungUp(_ id: RequestID) -> Bool {
         let continues = wire.cases[id] == nil && cluster.outlivesClient(id)
-        if divert(.hangUp(id)) { return continues }
+        if divert(.hangUp(id)) {
+            return continues
+        }
+
         if continues {
             cluster.requests.abandon(id)
             cluster.journal.ended(id, .hangUp, now: cluster.now)
             return true
         }
+
         let isAnswered = clientHungUpOnWire(id) ?? cluster.clientHungUp(id)
-        if isAnswered, cluster.requests.open.contains(id) { cluster.requests.abandon(id) }
+        if isAnswered, cluster.requests.open.contains(id) {
+            cluster.requests.abandon(id)
+        }
+
         // A frozen agent learns that later.
         let isFrozen = cluster.journal.open(id).map { cluster.links[MachineID($0.agent)] == .frozen } ?? false
-        if !isAnswered || isFrozen { cluster.journal.ended(id, .hangUp, now: cluster.now) }
+        if !isAnswered || isFrozen {
+            cluster.journal.ended(id, .hangUp, now: cluster.now)
+        }
+
         return isAnswered
     }
 
@@ -231,39 +317,61 @@ final class World {
     ///
     /// - Parameter files: the files in the agent's data directory; nil if it has none.
     func reload(_ agent: Int, with new: AgentConfiguration?, _ files: LocalFiles? = nil) {
-        if divert(.reload(agent: agent, new.map { ConfigurationRecord($0) }, files)) { return }
+        if divert(.reload(agent: agent, new.map { ConfigurationRecord($0) }, files)) {
+            return
+        }
+
         let agent = cluster.agents[agent]
-        if let files { agent.disk = files }
+        if let files {
+            agent.disk = files
+        }
+
         cluster.reload(agent, with: new ?? agent.configuration)
     }
 
     /// Makes clients renew their sessions and checks from now on. Call this before the clock jumps.
     func startHeartbeats(_ heartbeats: Heartbeats) {
-        if heartbeats != .lapse { recorder?.note(.heartbeats(heartbeats)) }
+        if heartbeats != .lapse {
+            recorder?.note(.heartbeats(heartbeats))
+        }
         cluster.startHeartbeats(heartbeats)
     }
 
     /// Stops what `startHeartbeats` began. Call this after the clock has jumped.
     func stopHeartbeats() {
-        if !cluster.heartbeats.clients.isEmpty { recorder?.note(.heartbeats(nil)) }
+        if !cluster.heartbeats.clients.isEmpty {
+            recorder?.note(.heartbeats(nil))
+        }
         cluster.stopHeartbeats()
     }
 
     /// Returns the effects for the shell, in order. Call this after each fact.
     func takeEffects() -> [Effect] {
         var taken = cluster.takeEffects()
-        if !taken.isEmpty { recorder?.note(.effects) }
-        if !wire.cases.isEmpty { taken = throughWire(taken) }
+        if !taken.isEmpty {
+            recorder?.note(.effects)
+        }
+        if !wire.cases.isEmpty {
+            taken = throughWire(taken)
+        }
+
         for effect in taken {
             note(effect)
-            if !wire.waiting.isEmpty { wire.noLongerWaiting(after: effect) }
+            if !wire.waiting.isEmpty {
+                wire.noLongerWaiting(after: effect)
+            }
         }
+
         return taken
     }
 
     /// Carries out all effects, including those that follow from them.
     func carryOutEffects(_ carryOut: (Effect) -> Void) {
-        while !cluster.effects.isEmpty { for effect in takeEffects() { carryOut(effect) } }
+        while !cluster.effects.isEmpty {
+            for effect in takeEffects() {
+                carryOut(effect)
+            }
+        }
     }
 
     /// Carries out an effect as if there were nothing outside the simulation. Health checks keep their status.
@@ -271,16 +379,23 @@ final class World {
     /// - Returns: false if the effect concerns the simulation itself.
     func carryOutAlone(_ effect: Effect) -> Bool {
         switch effect {
-        case .probe: break
-        case .askResolver(let call): report(.resolverAnswer(call.number, nil))
-        case .relay(let id, _): report(.relay(id, nil))
-        case .fetch(let agent, let request): report(.fetched(agent: agent, request, .refused(request)))
-        case .meet(let number, _, _, _): report(.reported(number, "there are no other processes"))
-        case .command(let id, .run): report(.command(id, .failed("commands need real time")))
+        case .probe:
+            break
+        case .askResolver(let call):
+            report(.resolverAnswer(call.number, nil))
+        case .relay(let id, _):
+            report(.relay(id, nil))
+        case .fetch(let agent, let request):
+            report(.fetched(agent: agent, request, .refused(request)))
+        case .meet(let number, _, _, _):
+            report(.reported(number, "there are no other processes"))
+        case .command(let id, .run):
+            report(.command(id, .failed("commands need real time")))
         case .respond, .begin, .send, .end, .hangUp, .drop, .answerDNS, .keep, .file, .wipe, .cancelProbe, .command,
             .refuseConnections, .acceptConnections, .closePort, .openPort, .reload, .control, .stop, .adjustConnections:
             return false
         }
+
         return true
     }
 
@@ -288,25 +403,38 @@ final class World {
         let agents = cluster.agents.map { agent in
             JournalReader.AgentName(name: agent.name, datacenter: agent.identity.datacenter)
         }
-        return JournalReader(journal: cluster.journal, agents: agents, instances: cluster.instances.all.map(\.name))
+        return JournalReader(
+            journal: cluster.journal,
+            agents: agents,
+            instances: cluster.instances.all.map(\.name)
+        )
     }
 
     private func note(_ effect: Effect) {
         switch effect {
-        case .respond(let id, let response): cluster.journal.answered(id, response, now: cluster.now)
-        case .begin(let id, let response): cluster.journal.streams(id, response)
-        case .end(let id): cluster.journal.ended(id, .none, now: cluster.now)
+        case .respond(let id, let response):
+            cluster.journal.answered(id, response, now: cluster.now)
+        case .begin(let id, let response):
+            cluster.journal.streams(id, response)
+        case .end(let id):
+            cluster.journal.ended(id, .none, now: cluster.now)
         case .hangUp(let id, let manner, let response):
             if let seen = manner.seen(of: response) {
                 let isWhole = seen.body.count == response.body.count
                 cluster.journal.answered(id, seen, isWhole: isWhole, now: cluster.now)
             }
             cluster.journal.ended(id, .rule, now: cluster.now)
-        case .drop(let id): cluster.journal.ended(id, .error, now: cluster.now)
+        case .drop(let id):
+            cluster.journal.ended(id, .error, now: cluster.now)
         case .answerDNS(let id, let answer):
-            guard let answer, answer.count > 3 else { return cluster.journal.ended(id, .none, now: cluster.now) }
+            guard let answer,
+                answer.count > 3
+            else {
+                return cluster.journal.ended(id, .none, now: cluster.now)
+            }
             cluster.journal.answered(id, Int(answer[3] & 0xf), bytes: answer.count, now: cluster.now)
-        default: break
+        default:
+            break
         }
     }
 }

@@ -5,7 +5,8 @@ protocol WorldDriver: AnyObject {
     var world: World { get }
 
     /// Calls a client's closure after some virtual time.
-    @discardableResult func after(_ delay: Duration, _ work: @escaping () -> Void) -> EventID
+    @discardableResult
+    func after(_ delay: Duration, _ work: @escaping () -> Void) -> EventID
 
     func cancel(_ timer: EventID)
 
@@ -23,13 +24,21 @@ extension WorldDriver {
     ///   - agent: the agent's number; nil for the simulation's own API, `/sim/v1/`.
     ///   - onPiece: gets each piece of a body that comes in pieces. Without it, the client hangs up on endless bodies.
     ///   - answer: called once, perhaps before this returns. The response is nil if the connection broke.
-    @discardableResult func send(
-        _ request: Request, to agent: Int?, onPiece: ((RequestID, [UInt8]) -> Void)? = nil,
+    @discardableResult
+    func send(
+        _ request: Request,
+        to agent: Int?,
+        onPiece: ((RequestID, [UInt8]) -> Void)? = nil,
         answer: @escaping DirectRequests.Completion
     ) -> RequestID {
         carryOut()
         let id = requests.add(to: agent, onPiece: onPiece, answer: answer)
-        if let agent { world.received(request, id: id, at: agent) } else { world.receivedControl(request, id: id) }
+        if let agent {
+            world.received(request, id: id, at: agent)
+        } else {
+            world.receivedControl(request, id: id)
+        }
+
         carryOut()
         return id
     }
@@ -45,7 +54,10 @@ extension WorldDriver {
     ///
     /// - Parameter answer: called at most once, perhaps before this returns; with nil if the agent does not answer.
     func ask(
-        _ message: [UInt8], at agent: Int, isTCP: Bool = false, client: String = "127.0.0.1",
+        _ message: [UInt8],
+        at agent: Int,
+        isTCP: Bool = false,
+        client: String = "127.0.0.1",
         answer: @escaping ([UInt8]?) -> Void
     ) {
         let id = requests.addQuestion(answer: answer)
@@ -56,15 +68,26 @@ extension WorldDriver {
     /// Sends a request, and hangs up if there is no answer in time.
     ///
     /// - Parameter answer: called once, perhaps before this returns.
-    func send(_ request: Request, to agent: Int?, within limit: Duration, answer: @escaping (HTTPAnswer) -> Void) {
+    func send(
+        _ request: Request,
+        to agent: Int?,
+        within limit: Duration,
+        answer: @escaping (HTTPAnswer) -> Void
+    ) {
         var isOver = false
         var timeout: EventID?
         let id = send(request, to: agent, onPiece: nil) { [unowned self] _, response in
             isOver = true
-            if let timeout { cancel(timeout) }
+            if let timeout {
+                cancel(timeout)
+            }
             answer(HTTPAnswer(response))
         }
-        if isOver { return }
+
+        if isOver {
+            return
+        }
+
         timeout = after(limit) { [unowned self] in
             hangUp(id)
             answer(HTTPAnswer(nil))
@@ -95,8 +118,11 @@ final class DirectRequests {
     /// Far from the numbers of questions that come over sockets.
     private var lastQuestion: UInt64 = 1 << 62
 
-    func add(to agent: Int?, onPiece: ((RequestID, [UInt8]) -> Void)? = nil, answer: @escaping Completion) -> RequestID
-    {
+    func add(
+        to agent: Int?,
+        onPiece: ((RequestID, [UInt8]) -> Void)? = nil,
+        answer: @escaping Completion
+    ) -> RequestID {
         lastSerial += 1
         let id = RequestID(slot: Self.slot, serial: lastSerial)
         waiting[id] = Waiter(agent: agent, onPiece: onPiece, answer: answer)
@@ -104,7 +130,9 @@ final class DirectRequests {
     }
 
     /// Forgets a request. Returns false if it was already answered.
-    func remove(_ id: RequestID) -> Bool { waiting.removeValue(forKey: id) != nil }
+    func remove(_ id: RequestID) -> Bool {
+        waiting.removeValue(forKey: id) != nil
+    }
 
     /// Adds a DNS question and returns its ID. The answer is nil if there is none.
     func addQuestion(answer: @escaping ([UInt8]?) -> Void) -> RequestID {
@@ -115,30 +143,43 @@ final class DirectRequests {
     }
 
     func dropQuestions() {
-        for id in questions.keys.sorted(by: { $0.serial < $1.serial }) { questions.removeValue(forKey: id)?(nil) }
+        for id in questions.keys.sorted(by: { $0.serial < $1.serial }) {
+            questions.removeValue(forKey: id)?(nil)
+        }
     }
 
     /// Breaks the connections to one agent, or to all agents.
     func dropAll(to agent: Int? = nil) {
         let dropped = waiting.filter { $0.value.agent != nil && (agent == nil || $0.value.agent == agent) }.keys
-        for id in dropped.sorted(by: { $0.serial < $1.serial }) { answer(id, nil) }
+        for id in dropped.sorted(by: { $0.serial < $1.serial }) {
+            answer(id, nil)
+        }
     }
 
     /// Carries out an effect if it answers one of these requests. Otherwise returns false.
     func carryOut(_ effect: Effect, of world: World) -> Bool {
         switch effect {
-        case .respond(let id, let response) where id.slot == Self.slot: answer(id, response)
-        case .begin(let id, let head) where id.slot == Self.slot: begin(id, head, of: world)
+        case .respond(let id, let response) where id.slot == Self.slot:
+            answer(id, response)
+        case .begin(let id, let head) where id.slot == Self.slot:
+            begin(id, head, of: world)
         case .send(let id, let piece) where id.slot == Self.slot:
             waiting[id]?.partial?.body += piece
             waiting[id]?.onPiece?(id, piece)
-        case .end(let id) where id.slot == Self.slot: answer(id, waiting[id]?.partial)
-        case .hangUp(let id, let manner, let response) where id.slot == Self.slot: answer(id, manner.seen(of: response))
-        case .drop(let id) where id.slot == Self.slot: answer(id, nil)
-        case .answerDNS(let id, let message) where questions[id] != nil: questions.removeValue(forKey: id)?(message)
-        case .drop(let id) where questions[id] != nil: questions.removeValue(forKey: id)?(nil)
-        default: return false
+        case .end(let id) where id.slot == Self.slot:
+            answer(id, waiting[id]?.partial)
+        case .hangUp(let id, let manner, let response) where id.slot == Self.slot:
+            answer(id, manner.seen(of: response))
+        case .drop(let id) where id.slot == Self.slot:
+            answer(id, nil)
+        case .answerDNS(let id, let message) where questions[id] != nil:
+            questions.removeValue(forKey: id)?(message)
+        case .drop(let id) where questions[id] != nil:
+            questions.removeValue(forKey: id)?(nil)
+        default:
+            return false
         }
+
         return true
     }
 
@@ -167,7 +208,9 @@ struct PendingOrder {
     let answer: (Result<ClockState, FaultRefusal>) -> Response
 }
 
-extension FaultRefusal { static let noNextEvent = FaultRefusal("there is no next event") }
+extension FaultRefusal {
+    static let noNextEvent = FaultRefusal("there is no next event")
+}
 
 extension World {
     /// The maximum number of events that one order may run, so that no client waits forever.
@@ -179,17 +222,26 @@ extension World {
     ///
     /// - Parameter flush: carries out the effects so far.
     /// - Throws: If more events are due than the limit allows. The clock then stops at the last event that ran.
-    func move(to target: Instant, atMost limit: Int = maxEventsPerMove, flush: () -> Void) throws(FaultRefusal) {
+    func move(
+        to target: Instant,
+        atMost limit: Int = maxEventsPerMove,
+        flush: () -> Void
+    ) throws(FaultRefusal) {
         var moments = 0
         while let next = cluster.machines.nextDeadline, next <= target {
             if moments == limit {
                 let time = Timestamp.rfc3339(nanoseconds: cluster.now.nanoseconds)
                 throw FaultRefusal("stopped at \(time) after \(limit) events: advance again to continue")
             }
+
             moments += 1
             cluster.advance(to: next)
-            if moments % Self.batch == 0 { flush() }
+
+            if moments % Self.batch == 0 {
+                flush()
+            }
         }
+
         cluster.advance(to: target)
     }
 }

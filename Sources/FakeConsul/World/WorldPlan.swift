@@ -24,15 +24,26 @@ extension WorldPlan {
     /// - Parameter nodeIDs: the agents' node IDs, in order; nil to draw them from the seed.
     init(_ configuration: AgentConfiguration, seed: UInt64, nodeIDs: [String]? = nil) {
         let cluster = ClusterPlan(configuration, seed: seed)
-        let agents = cluster.agents(configuration, nodeIDs: nodeIDs ?? cluster.members.map(cluster.drawnNodeID))
+        let agents = cluster.agents(
+            configuration,
+            nodeIDs: nodeIDs ?? cluster.members.map(cluster.drawnNodeID)
+        )
+
         let settings = configuration.simulation
-        self.init(agents: agents, seed: seed, startsCold: settings.startsCold, startsPaused: settings.startsPaused)
+        self.init(
+            agents: agents,
+            seed: seed,
+            startsCold: settings.startsCold,
+            startsPaused: settings.startsPaused
+        )
     }
 
     /// Removes the data of earlier processes, so that the next world starts without any.
     mutating func forgetData() {
         for agent in agents.indices {
-            if agents[agent].durable != nil { agents[agent].durable = DurableState() }
+            if agents[agent].durable != nil {
+                agents[agent].durable = DurableState()
+            }
             agents[agent].registrations = LocalFiles()
             agents[agent].peersFile = nil
         }
@@ -42,13 +53,18 @@ extension WorldPlan {
     /// before the first request arrives. It is zero if the cluster cannot elect a leader by itself, or if it continues
     /// an earlier process, whose sessions and checks must not age in the meantime.
     var past: Duration {
-        if startsCold || agents.contains(where: \.isRestarted) { return .zero }
+        if startsCold || agents.contains(where: \.isRestarted) {
+            return .zero
+        }
         return electors.map(timeToSettle).max() ?? .zero
     }
 
     /// The servers that will get a leader without further help.
     var electors: [AgentPlan] {
-        if agents.count == 1 { return agents.filter(\.bootstrapsAlone) }
+        if agents.count == 1 {
+            return agents.filter(\.bootstrapsAlone)
+        }
+
         let servers = agents.filter(\.identity.isServer)
         return servers.filter { server in
             let count = servers.count { $0.identity.datacenter == server.identity.datacenter }
@@ -94,11 +110,18 @@ struct ClusterPlan {
             let identity = configuration.identity
             let isServer = configuration.server.isEnabled
             let alone = Member(
-                number: 0, name: identity.nodeName, nodeName: identity.nodeName, datacenter: identity.datacenter,
-                isServer: isServer, servers: isServer ? 1 : 0)
+                number: 0,
+                name: identity.nodeName,
+                nodeName: identity.nodeName,
+                datacenter: identity.datacenter,
+                isServer: isServer,
+                servers: isServer ? 1 : 0
+            )
+
             members = [alone]
             return
         }
+
         var members: [Member] = []
         for (place, datacenter) in shape.datacenters.enumerated() {
             let suffix = place == 0 ? "" : "." + datacenter.name
@@ -107,11 +130,18 @@ struct ClusterPlan {
                     let node = "\(letter)\(number + 1)"
                     members.append(
                         Member(
-                            number: members.count, name: node + suffix, nodeName: node, datacenter: datacenter.name,
-                            isServer: letter == "s", servers: datacenter.servers))
+                            number: members.count,
+                            name: node + suffix,
+                            nodeName: node,
+                            datacenter: datacenter.name,
+                            isServer: letter == "s",
+                            servers: datacenter.servers
+                        )
+                    )
                 }
             }
         }
+
         self.members = members
     }
 
@@ -121,7 +151,9 @@ struct ClusterPlan {
     /// on the seed and the member's name and datacenter, not on the other agents.
     func drawnNodeID(of member: Member) -> String {
         var random = SeededRandom(seed: seed, name: "process")
-        if !isLone { random = random.fork("\(member.nodeName).\(member.datacenter)") }
+        if !isLone {
+            random = random.fork("\(member.nodeName).\(member.datacenter)")
+        }
         return random.uuid()
     }
 
@@ -132,7 +164,10 @@ struct ClusterPlan {
         var taken: Set<ConfiguredAddress> = []
         return members.map { member in
             var own = configuration(of: member, from: common)
-            if !isLone { own.addresses.replaceTakenPorts(&taken) }
+            if !isLone {
+                own.addresses.replaceTakenPorts(&taken)
+            }
+
             var plan = AgentPlan(own, drawnNodeID: nodeIDs[member.number])
             plan.name = member.name
             return plan
@@ -143,16 +178,32 @@ struct ClusterPlan {
 
     func configuration(of member: Member, from common: AgentConfiguration) -> AgentConfiguration {
         var own = common
-        if isShaped { own.server.expect(member.servers, isDevMode: common.isDevMode) }
-        if isLone { return own }
-        if let release = common.simulation.agentReleases[member.name] { own.run(as: release) }
+        if isShaped {
+            own.server.expect(member.servers, isDevMode: common.isDevMode)
+        }
+        if isLone {
+            return own
+        }
+        if let release = common.simulation.agentReleases[member.name] {
+            own.run(as: release)
+        }
+
         own.identity.nodeName = member.nodeName
         own.identity.nodeID = ""
         own.identity.datacenter = member.datacenter
-        if !common.identity.setsPrimaryDatacenter { own.identity.primaryDatacenter = member.datacenter }
-        if !common.identity.dataDirectory.isEmpty { own.identity.dataDirectory += "/" + member.name }
-        if !member.isServer { own.becomeClient() }
+
+        if !common.identity.setsPrimaryDatacenter {
+            own.identity.primaryDatacenter = member.datacenter
+        }
+        if !common.identity.dataDirectory.isEmpty {
+            own.identity.dataDirectory += "/" + member.name
+        }
+        if !member.isServer {
+            own.becomeClient()
+        }
+
         guard member.number > 0 else { return own }
+
         own.services = []
         own.nodeChecks = []
         own.watches = []
@@ -160,6 +211,7 @@ struct ClusterPlan {
         own.ports.http = Self.port(common.ports.http, of: member.number)
         own.ports.https = Self.port(common.ports.https, of: member.number)
         own.ports.dns = Self.port(common.ports.dns, of: member.number)
+
         for list in [\AgentConfiguration.Addresses.http, \.https, \.dns] {
             own.addresses[keyPath: list] = common.addresses[keyPath: list].map { address in
                 switch address {
@@ -168,6 +220,7 @@ struct ClusterPlan {
                 }
             }
         }
+
         return own
     }
 
@@ -182,7 +235,9 @@ struct ClusterPlan {
     /// Returns the address at which the other agents know a member: 127.0.0.2 for the second agent and so on, without
     /// those that end in .0 or .255. No socket listens on it.
     static func address(of number: Int, first: IPAddress) -> IPAddress {
-        if number == 0 { return first }
+        if number == 0 {
+            return first
+        }
         let address = IPAddress(v4: 0x7f00_0000 + UInt32(number / 254) << 8 + UInt32(number % 254) + 1)
         // This happens only if the first agent is configured with this address. Then 127.0.0.1 is free.
         return address == first ? .loopbackV4 : address
@@ -192,8 +247,15 @@ struct ClusterPlan {
 extension AgentConfiguration.ServerMode {
     /// Sets the number of servers to expect. Keeps a configured number, even if it can never be reached.
     fileprivate mutating func expect(_ servers: Int, isDevMode: Bool) {
-        if bootstrapExpect > 0 { return }
-        if servers > 1 { bootstrapExpect = servers } else if !isDevMode { bootstrap = servers == 1 }
+        if bootstrapExpect > 0 {
+            return
+        }
+
+        if servers > 1 {
+            bootstrapExpect = servers
+        } else if !isDevMode {
+            bootstrap = servers == 1
+        }
     }
 }
 
@@ -209,6 +271,7 @@ extension AgentConfiguration {
         autoEncrypt.allowTLS = false
         join.wan = []
         guard let role = simulation.clientRole else { return }
+
         leave = role.leave
         if !role.setsGRPCTLSPort {
             ports.grpcTLS = -1
@@ -224,8 +287,14 @@ extension AgentConfiguration.Addresses {
         serfWAN = address
         advertiseLAN = address
         advertiseWAN = address
-        for key in ["lan", "lan_ipv4", "wan", "wan_ipv4"] { tagged[key] = address.description }
-        for key in ["lan_ipv6", "wan_ipv6"] { tagged[key] = nil }
+
+        for key in ["lan", "lan_ipv4", "wan", "wan_ipv4"] {
+            tagged[key] = address.description
+        }
+
+        for key in ["lan_ipv6", "wan_ipv6"] {
+            tagged[key] = nil
+        }
     }
 
     /// Replaces ports that an earlier agent uses with any free port.
@@ -233,7 +302,9 @@ extension AgentConfiguration.Addresses {
         for list in [\Self.http, \Self.https, \Self.dns] {
             for index in self[keyPath: list].indices {
                 guard case .ip(let ip, let port) = self[keyPath: list][index], port > 0 else { continue }
-                if taken.insert(.ip(ip, port: port)).inserted { continue }
+                if taken.insert(.ip(ip, port: port)).inserted {
+                    continue
+                }
                 self[keyPath: list][index] = .ip(ip, port: 0)
             }
         }

@@ -46,17 +46,35 @@ package struct AlertReport: Sendable {
         self.test = test
         self.runs = runs
         var names: [String] = []
-        for run in runs where names.last != run.scenario { names.append(run.scenario) }
+        for run in runs where names.last != run.scenario {
+            names.append(run.scenario)
+        }
+
         alerts = test.alerts.map(\.rule).enumerated().map { number, rule in
-            let summaries = names.map { name in Summary(of: number, in: runs.filter { $0.scenario == name }) }
-            let warning = warnings.first { $0.line == rule.line && $0.rule == rule.name && $0.kind != .gap }
+            let summaries = names.map { name in
+                Summary(of: number, in: runs.filter { $0.scenario == name })
+            }
+            let warning = warnings.first {
+                $0.line == rule.line && $0.rule == rule.name && $0.kind != .gap
+            }
+
             // If the user accepts silent runs, only the runs count.
             let flaw = warning.flatMap { $0.kind == .partly && test.options.share == 100 ? $0.text : nil }
             let isSilent = summaries.allSatisfy { $0.fired == 0 && !$0.firesEarly }
             return Alert(
-                rule: rule, warning: warning, scenarios: summaries,
+                rule: rule,
+                warning: warning,
+                scenarios: summaries,
                 problem: isSilent ? "never fires" : test.options.problem(in: summaries) ?? flaw,
-                closest: isSilent ? Self.closest(to: rule, runs.map { ($0.scenario, $0.alerts[number]) }) : nil)
+                closest: isSilent
+                    ? Self.closest(
+                        to: rule,
+                        runs.map {
+                            ($0.scenario, $0.alerts[number])
+                        }
+                    )
+                    : nil
+            )
         }
     }
 
@@ -64,22 +82,32 @@ package struct AlertReport: Sendable {
     static let earlyAlert = "fires before the fault, when nothing is wrong"
 
     /// Tells in which scenario an alert came closest to firing.
-    private static func closest(to rule: RuleFile.Rule, _ histories: [(scenario: String, alert: AlertHistory)])
-        -> String?
-    {
+    private static func closest(
+        to rule: RuleFile.Rule,
+        _ histories: [(scenario: String, alert: AlertHistory)]
+    ) -> String? {
         let longest = histories.max { $0.alert.longestPending < $1.alert.longestPending }
         if let longest, longest.alert.longestPending > .zero {
             let time = "\(text(longest.alert.longestPending)) of \(text(rule.holds))"
             return "closest in \(longest.scenario), where it was pending for \(time)"
         }
+
         if case .call(let name, _) = rule.query.form, name.hasPrefix("absent") {
             return "the series in \(name)(...) were there in all scenarios"
         }
+
         guard let comparison = rule.comparison else { return nil }
-        let known = histories.compactMap { history in history.alert.values.map { (history.scenario, values: $0) } }
+
+        let known = histories.compactMap { history in
+            history.alert.values.map { (history.scenario, values: $0) }
+        }
         guard let nearest = known.min(by: { comparison.distance(to: $0.values) < comparison.distance(to: $1.values) })
-        else { return "\(comparison.value) never has a value" }
-        let (low, high) = (text(nearest.values.lowerBound), text(nearest.values.upperBound))
+        else {
+            return "\(comparison.value) never has a value"
+        }
+
+        let low = text(nearest.values.lowerBound)
+        let high = text(nearest.values.upperBound)
         let values = low == high ? "always \(low)" : "from \(low) to \(high)"
         return "closest in \(nearest.0), where \(comparison.value) was \(values), "
             + "never \(comparison.sign) \(text(comparison.number))"
@@ -97,12 +125,18 @@ extension AlertTest.Options {
     /// The reason why an alert that fires somewhere is not reliable; nil if it is.
     fileprivate func problem(in scenarios: [AlertReport.Summary]) -> String? {
         let early = scenarios.count(where: \.firesEarly)
-        if early == scenarios.count || judgesEachScenario && early > 0 { return AlertReport.earlyAlert }
+        if early == scenarios.count || judgesEachScenario && early > 0 {
+            return AlertReport.earlyAlert
+        }
+
         let firing = scenarios.filter { $0.fired > 0 }
         let weak = firing.filter { $0.fired * 100 < $0.runs * share }
         guard let worst = weak.min(by: { $0.fired * $1.runs < $1.fired * $0.runs }),
             judgesEachScenario || weak.count == firing.count
-        else { return nil }
+        else {
+            return nil
+        }
+
         return "fires in only \(worst.fired) of \(worst.runs) runs of \(worst.scenario)"
     }
 }
@@ -115,19 +149,29 @@ extension AlertReport.Summary {
         var starts: [Duration] = []
         var ends: [Duration] = []
         var silent: [UInt64] = []
-        var (flaps, early) = (0, 0)
+        var flaps = 0
+        var early = 0
+
         for run in runs {
             let spans = run.alerts[alert].firing
-            if let first = spans.first, first.from < run.start { early += 1 }
+            if let first = spans.first, first.from < run.start {
+                early += 1
+            }
+
             let later = spans.filter { $0.from >= run.start }
             guard let first = later.first, let last = later.last else {
                 silent.append(run.seed)
                 continue
             }
+
             starts.append(first.from - run.start)
-            if last.to < run.length { ends.append(last.to - run.start) }
+            if last.to < run.length {
+                ends.append(last.to - run.start)
+            }
+
             flaps = max(flaps, later.count - 1)
         }
+
         silentSeeds = silent
         firesEarly = early > 0
         self.flaps = flaps
@@ -140,16 +184,25 @@ extension AlertTest {
     /// Plays scenarios with the seeds from 1 on, on all cores.
     ///
     /// - Parameter progress: called now and then with the number of runs so far.
-    package func play(_ scenarios: [Scenario], seeds: Int, progress: (Int) -> Void = { _ in }) throws -> AlertReport {
-        let plays = scenarios.flatMap { scenario in (1...seeds).map { (scenario: scenario, seed: UInt64($0)) } }
+    package func play(
+        _ scenarios: [Scenario],
+        seeds: Int,
+        progress: (Int) -> Void = { _ in }
+    ) throws -> AlertReport {
+        let plays = scenarios.flatMap { scenario in
+            (1...seeds).map { (scenario: scenario, seed: UInt64($0)) }
+        }
         var runs: [AlertRun] = []
+
         for start in stride(from: 0, to: plays.count, by: Self.batch) {
             let batch = Array(plays[start..<min(start + Self.batch, plays.count)])
-            runs += try Threads.map(batch) { play in Result { try self.play(play.scenario, seed: play.seed) } }.map {
-                try $0.get()
-            }
+            runs +=
+                try Threads
+                .map(batch) { play in Result { try self.play(play.scenario, seed: play.seed) } }
+                .map { try $0.get() }
             progress(runs.count)
         }
+
         return AlertReport(self, runs, RuleLint.check(file, options.scraping))
     }
 
@@ -166,53 +219,78 @@ extension AlertReport: CustomStringConvertible {
             let isEarly = alert.problem == Self.earlyAlert
             rows += alert.scenarios.compactMap { Self.row($0, mentionsEarly: !isEarly) }
             let early = alert.scenarios.filter { $0.firesAfter == nil && $0.firesEarly }
+
             if !early.isEmpty, !isEarly {
                 let name = early.count == 1 ? early[0].scenario : "\(early.count) scenarios"
                 rows.append(["  " + name, "-", "-", "fires before the fault"])
             }
+
             if let problem = alert.problem {
                 let reasons = [alert.closest, alert.warning?.reason].compactMap { $0 }
-                rows.append(["  " + ([problem] + reasons.filter { !problem.hasSuffix($0) }).joined(separator: ": ")])
+                rows.append([
+                    "  " + ([problem] + reasons.filter { !problem.hasSuffix($0) }).joined(separator: ": ")
+                ])
             } else if let warning = alert.warning, warning.kind == .partly {
                 rows.append(["  " + warning.text])
             }
         }
+
         rows.append(["Clusters ran with \(timing)."])
         rows.append([test.options.scraping.description])
+
         if !test.others.isEmpty {
-            rows.append(["Not tested, because they watch something else: " + test.others.joined(separator: ", ")])
+            rows.append([
+                "Not tested, because they watch something else: " + test.others.joined(separator: ", ")
+            ])
         }
+
         let width = max(24, rows.filter { $0.count > 1 }.map(\.[0].count).max() ?? 0)
-        return ([head] + rows).map { row in
-            guard row.count > 1 else { return row[0] }
-            let widths = [width, 13, 13, 0]
-            let cells = zip(row, widths).map { $0 + String(repeating: " ", count: max(0, $1 - $0.count)) }
-            return String(cells.joined(separator: " ").reversed().drop { $0 == " " }.reversed())
-        }.joined(separator: "\n")
+        return ([head] + rows)
+            .map { row in
+                guard row.count > 1 else { return row[0] }
+                let widths = [width, 13, 13, 0]
+                let cells = zip(row, widths).map {
+                    $0 + String(repeating: " ", count: max(0, $1 - $0.count))
+                }
+                return String(cells.joined(separator: " ").reversed().drop { $0 == " " }.reversed())
+            }
+            .joined(separator: "\n")
     }
 
     private static func row(_ summary: Summary, mentionsEarly: Bool) -> [String]? {
         guard let after = summary.firesAfter else { return nil }
+
         var notes: [String] = []
-        if summary.flaps > 0 { notes.append("flaps: fires \(summary.flaps + 1) times") }
-        if summary.firesEarly, mentionsEarly { notes.append("also fires before the fault") }
+        if summary.flaps > 0 {
+            notes.append("flaps: fires \(summary.flaps + 1) times")
+        }
+        if summary.firesEarly, mentionsEarly {
+            notes.append("also fires before the fault")
+        }
         if let seed = summary.silentSeeds.first {
             notes.append("silent in \(summary.silentSeeds.count) of \(summary.runs) runs, such as seed \(seed)")
         }
+
         let clears = summary.clearsAfter.map(text) ?? "still fires"
         return ["  " + summary.scenario, text(after), clears, notes.joined(separator: ", ")]
     }
 
     private static func text(_ range: ClosedRange<Duration>) -> String {
-        let (first, last) = (text(range.lowerBound), text(range.upperBound))
+        let first = text(range.lowerBound)
+        let last = text(range.upperBound)
         return first == last ? first : "\(first)-\(last)"
     }
 
     /// The duration without zeros at the end: `5m`.
     static func text(_ duration: Duration) -> String {
         var text = GoDuration.format(.seconds((duration.milliseconds + 500) / 1_000))
-        if text.hasSuffix("m0s") { text.removeLast(2) }
-        if text.hasSuffix("h0m") { text.removeLast(2) }
+        if text.hasSuffix("m0s") {
+            text.removeLast(2)
+        }
+        if text.hasSuffix("h0m") {
+            text.removeLast(2)
+        }
+
         return text
     }
 }
@@ -221,12 +299,14 @@ extension AlertReport {
     /// One test for each alert. It fails if the alert does not pass.
     package var junit: String {
         JUnit.xml(
-            test.file.name, raftMultipliers: runs.map(\.raftMultiplier),
+            test.file.name,
+            raftMultipliers: runs.map(\.raftMultiplier),
             alerts.map { alert in
                 let scraping = test.options.scraping.description
                 let reasons = [alert.closest, alert.warning?.reason, scraping].compactMap { $0 }
                 return (alert.rule.name, alert.problem.map { ($0, reasons.joined(separator: "\n")) }, nil)
-            })
+            }
+        )
     }
 
     package var html: String { Page.html("alerts.html", value) }
@@ -235,16 +315,20 @@ extension AlertReport {
 
     private var value: JSONValue {
         [
-            "file": .string(test.file.name), "scraped": .string(test.options.scraping.description),
-            "timing": .string(timing), "alerts": .array(alerts.indices.map(alert)),
+            "file": .string(test.file.name),
+            "scraped": .string(test.options.scraping.description),
+            "timing": .string(timing),
+            "alerts": .array(alerts.indices.map(alert)),
         ]
     }
 
     private func alert(_ number: Int) -> JSONValue {
         let alert = alerts[number]
         return [
-            "alert": .string(alert.rule.name), "expression": .string(alert.rule.expression),
-            "line": .number(alert.rule.line), "for": .seconds(alert.rule.holds),
+            "alert": .string(alert.rule.name),
+            "expression": .string(alert.rule.expression),
+            "line": .number(alert.rule.line),
+            "for": .seconds(alert.rule.holds),
             "finding": alert.warning.map { .string($0.text) } ?? .null,
             "problem": alert.problem.map { .string($0) } ?? .null,
             "closest": alert.closest.map { .string($0) } ?? .null,
@@ -255,14 +339,18 @@ extension AlertReport {
                         range.map { .array([.seconds($0.lowerBound), .seconds($0.upperBound)]) } ?? .null
                     }
                     return [
-                        "scenario": .string(summary.scenario), "runs": .number(summary.runs),
-                        "fired": .number(summary.fired), "fires_after": range(summary.firesAfter),
-                        "clears_after": range(summary.clearsAfter), "flaps": .number(summary.flaps),
+                        "scenario": .string(summary.scenario),
+                        "runs": .number(summary.runs),
+                        "fired": .number(summary.fired),
+                        "fires_after": range(summary.firesAfter),
+                        "clears_after": range(summary.clearsAfter),
+                        "flaps": .number(summary.flaps),
                         "fires_before_fault": .bool(summary.firesEarly),
                         "silent_seeds": .array(summary.silentSeeds.map { .number("\($0)") }),
                         "run": exampleRun(of: summary).map { run(number, $0) } ?? .null,
                     ]
-                }),
+                }
+            ),
         ]
     }
 
@@ -279,18 +367,26 @@ extension AlertReport {
         }
         let history = run.alerts[alert]
         var members: [(name: String, value: JSONValue)] = [
-            ("seed", .number("\(run.seed)")), ("from", time(.zero)), ("to", time(run.length)),
+            ("seed", .number("\(run.seed)")),
+            ("from", time(.zero)),
+            ("to", time(run.length)),
             ("steps", .array(run.steps.map { .array([time($0.at), .string($0.what)]) })),
-            ("pending", spans(history.pending)), ("firing", spans(history.firing)),
+            ("pending", spans(history.pending)),
+            ("firing", spans(history.firing)),
         ]
+
         if test.options.keepsCurves {
             let curves = history.curves.map { curve -> JSONValue in
                 let points = curve.points.map { JSONValue.array([time($0.at), .number("\($0.value)")]) }
                 return ["labels": .string(curve.labels), "points": .array(points)]
             }
+
             members.append(("curves", .array(curves)))
-            if history.isCut { members.append(("note", "some values are left out")) }
+            if history.isCut {
+                members.append(("note", "some values are left out"))
+            }
         }
+
         return .object(members)
     }
 }

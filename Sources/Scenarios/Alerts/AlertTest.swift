@@ -18,7 +18,9 @@ package struct AlertTest: Sendable {
         /// True to keep the values that alerts compare, for a picture.
         package var keepsCurves = false
 
-        package init(_ scraping: Scraping = Scraping()) { self.scraping = scraping }
+        package init(_ scraping: Scraping = Scraping()) {
+            self.scraping = scraping
+        }
     }
 
     let file: RuleFile
@@ -36,6 +38,7 @@ package struct AlertTest: Sendable {
             let near = NearestWord.hint(for: name, among: file.alerts.map(\.name)) ?? ""
             throw SettingError("\(file.name) has no alert \(GoQuote.quote(name))\(near)")
         }
+
         var options = options
         options.scraping = options.scraping.settled
         self.file = file
@@ -48,7 +51,10 @@ package struct AlertTest: Sendable {
             ($0.offset, $0.element)
         }
         others = names.isEmpty ? file.alerts.filter { !isJudged($0) }.map(\.name) : []
-        if alerts.isEmpty { throw SettingError("\(file.name) has no alert with a metric of Consul") }
+
+        if alerts.isEmpty {
+            throw SettingError("\(file.name) has no alert with a metric of Consul")
+        }
     }
 
     package func play(_ scenario: Scenario, seed: UInt64) throws -> AlertRun {
@@ -64,13 +70,17 @@ package struct AlertTest: Sendable {
         guard let ended, ended.run.outcome != .impossible else {
             throw SettingError("\(scenario.source.name): \(ended?.run.failures.first ?? "the story does not end")")
         }
+
         withExtendedLifetime(running) {}
         testbed.advance(by: calm)
         log.end()
         let length = options.scraping.interval * log.count
         return AlertRun(
-            ended.run, began: ended.at - ended.run.lasted, length: length,
-            alerts: try judge(log.inputSeries, over: length))
+            ended.run,
+            began: ended.at - ended.run.lasted,
+            length: length,
+            alerts: try judge(log.inputSeries, over: length)
+        )
     }
 
     /// Has promtool evaluate the alerts on everything that was scraped.
@@ -82,9 +92,20 @@ package struct AlertTest: Sendable {
         let questions = ["ALERTS"] + Set(curves).subtracting(["ALERTS"]).sorted()
         let samples = try Promtool.evaluate(
             times.flatMap { time in questions.map { ($0, time) } }
-                + Set(extremes.joined()).sorted().map { ($0, times.last ?? .zero) }, file, on: log, options.scraping)
+                + Set(extremes.joined()).sorted().map { ($0, times.last ?? .zero) },
+            file,
+            on: log,
+            options.scraping
+        )
+
         return zip(alerts, extremes).map { alert, extremes in
-            AlertHistory(of: alert.rule, marked: "\(alert.number)", in: samples, extremes: extremes, every: interval)
+            AlertHistory(
+                of: alert.rule,
+                marked: "\(alert.number)",
+                in: samples,
+                extremes: extremes,
+                every: interval
+            )
         }
     }
 
@@ -92,14 +113,20 @@ package struct AlertTest: Sendable {
     /// alert can show that it is silent.
     private var calm: Duration {
         let longest = alerts.map { $0.rule.query.reach + $0.rule.holds + $0.rule.keepsFiring }.max() ?? .zero
-        return min(longest, .seconds(7_200)) + max(options.scraping.interval, options.scraping.evaluationInterval) * 4
+        return min(longest, .seconds(7_200)) + max(
+            options.scraping.interval,
+            options.scraping.evaluationInterval
+        ) * 4
     }
 
     private func plan(token: String) -> ScrapeLog.Plan {
         let selectors = file.rules.flatMap { $0.query.selectors.map(\.selector) }
         let names = selectors.compactMap(\.metric)
         return ScrapeLog.Plan(
-            scraping: options.scraping, token: token, metrics: names.count == selectors.count ? Set(names) : nil)
+            scraping: options.scraping,
+            token: token,
+            metrics: names.count == selectors.count ? Set(names) : nil
+        )
     }
 
     private static let longestOutage = Duration.seconds(7_200)
@@ -109,8 +136,10 @@ package struct AlertTest: Sendable {
         var scenario = scenario
         scenario.consulVersion = options.scraping.release ?? scenario.consulVersion
         let telemetry: JSONValue = [
-            "prometheus_retention_time": "24h", "disable_hostname": .bool(options.scraping.hidesHostname),
+            "prometheus_retention_time": "24h",
+            "disable_hostname": .bool(options.scraping.hidesHostname),
         ]
+
         scenario.configuration = telemetry.asTelemetry(of: scenario.configuration)
         if scenario.datacenters.isEmpty {
             let targets = { kind in options.scraping.jobs.first { $0.kind == kind }?.targets.count ?? 0 }
@@ -118,13 +147,17 @@ package struct AlertTest: Sendable {
             scenario.servers = options.servers ?? ([5, 7].contains(agents) ? agents : scenario.servers)
             scenario.clients = max(scenario.clients, agents - scenario.servers, targets(.clients))
         }
+
         let longest = alerts.map(\.rule.holds).max() ?? .zero
         let outage = options.outage ?? min(longest + .seconds(300), Self.longestOutage)
         for index in scenario.steps.indices where scenario.steps[index].times == 1 {
             guard let lasts = scenario.steps[index].lasts, lasts < outage else { continue }
             scenario.steps[index].lasts = outage
-            if let length = scenario.lasts { scenario.lasts = length + outage - lasts }
+            if let length = scenario.lasts {
+                scenario.lasts = length + outage - lasts
+            }
         }
+
         return scenario
     }
 }
@@ -138,7 +171,9 @@ extension RuleFile.Rule {
         return selectors.isEmpty
             || selectors.contains { selector in
                 guard let metric = selector.metric else { return true }
-                if metric.hasPrefix("consul_") || recorded.contains(metric) { return true }
+                if metric.hasPrefix("consul_") || recorded.contains(metric) {
+                    return true
+                }
                 guard let job = selector.job else { return metric == "up" }
                 return scraping.jobs.contains { $0.name == job } || metric == "up" && scraping.lacks(job)
             }
@@ -194,7 +229,9 @@ struct AlertHistory: Sendable {
 
         /// Adds a value. Of a row of equal ones, only the first and the last are kept.
         mutating func add(_ value: Double, at time: Duration) {
-            if points.count > 1, points.suffix(2).allSatisfy({ $0.value == value }) { points.removeLast() }
+            if points.count > 1, points.suffix(2).allSatisfy({ $0.value == value }) {
+                points.removeLast()
+            }
             points.append((time, value))
         }
 
@@ -224,7 +261,10 @@ struct AlertHistory: Sendable {
     ///   - extremes: the expressions whose results are the highest and the lowest value.
     ///   - interval: the time between two evaluations.
     init(
-        of rule: RuleFile.Rule, marked mark: String, in samples: [Promtool.Sample], extremes: [String],
+        of rule: RuleFile.Rule,
+        marked mark: String,
+        in samples: [Promtool.Sample],
+        extremes: [String],
         every interval: Duration
     ) {
         let own = samples.filter { $0.expression == "ALERTS" && $0[RuleFile.mark] == mark }
@@ -237,12 +277,16 @@ struct AlertHistory: Sendable {
                     spans.append(Span(from: sample.time, to: sample.time + interval))
                 }
             }
+
             return spans
         }
-        (pending, firing) = (spans("pending"), spans("firing"))
+
+        pending = spans("pending")
+        firing = spans("firing")
         let found = samples.filter { extremes.contains($0.expression) && !$0.value.isNaN }.map(\.value)
         values = found.min().flatMap { least in found.max().map { least...$0 } }
         var curves: [String: Curve] = [:]
+
         if let expression = rule.comparison?.value {
             for sample in samples where sample.expression == expression && sample.value.isFinite {
                 let labels = sample.labels.filter { $0.name != "__name__" && $0.name != "job" }
@@ -250,9 +294,13 @@ struct AlertHistory: Sendable {
                 curves[name, default: Curve(labels: name)].add(sample.value, at: sample.time)
             }
         }
+
         self.curves = curves.keys.sorted().prefix(Self.mostCurves).compactMap { curves[$0] }
         let most = Self.mostPoints / max(1, self.curves.count)
         isCut = curves.count > Self.mostCurves || self.curves.contains { $0.points.count > most }
-        for index in self.curves.indices { self.curves[index].thinOut(to: most) }
+
+        for index in self.curves.indices {
+            self.curves[index].thinOut(to: most)
+        }
     }
 }

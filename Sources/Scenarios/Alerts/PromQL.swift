@@ -50,17 +50,30 @@ struct PromQL: Sendable {
     init(_ expression: String) throws(PromQLError) {
         var parser = Parser(tokens: try PromQLToken.scan(expression))
         self = try parser.expression()
-        if parser.token.kind != .end { throw parser.unexpected() }
+        if parser.token.kind != .end {
+            throw parser.unexpected()
+        }
     }
 
-    fileprivate init(_ form: Form, _ range: Range<Int>, reach: Duration = .zero, _ clauses: [Clause] = []) {
+    fileprivate init(
+        _ form: Form,
+        _ range: Range<Int>,
+        reach: Duration = .zero,
+        _ clauses: [Clause] = []
+    ) {
         self.form = form
         self.clauses = clauses
         self.range = range
         self.reach = reach
     }
 
-    var text: String? { if case .text(let text) = form { text } else { nil } }
+    var text: String? {
+        if case .text(let text) = form {
+            text
+        } else {
+            nil
+        }
+    }
 
     var selectors: [(selector: Selector, range: Range<Int>)] {
         switch form {
@@ -72,16 +85,20 @@ struct PromQL: Sendable {
     }
 
     static let comparisons: Set<String> = ["==", "!=", ">", "<", ">=", "<="]
+
     static let aggregations: Set<String> = selections.union([
         "sum", "min", "max", "avg", "group", "stddev", "stdvar", "count", "count_values", "quantile",
     ])
+
     /// The aggregations whose results are some of their series, as they were.
     static let selections: Set<String> = ["bottomk", "topk", "limitk", "limit_ratio"]
 
     var comparison: (left: PromQL, sign: String, right: PromQL)? {
         switch form {
-        case .number, .text, .selector: nil
-        case .call(_, let arguments): arguments.lazy.compactMap(\.comparison).first
+        case .number, .text, .selector:
+            nil
+        case .call(_, let arguments):
+            arguments.lazy.compactMap(\.comparison).first
         case .binary(let sign, let left, let right):
             Self.comparisons.contains(sign) ? (left, sign, right) : left.comparison ?? right.comparison
         }
@@ -107,19 +124,28 @@ private struct Parser {
 
     private static let maxNesting = 64
     private static let mostOperations = 1_000
+
     /// Binary operators, from the loosest to the tightest.
     private static let levels: [Set<String>] = [
-        ["or"], ["and", "unless"], PromQL.comparisons, ["+", "-"], ["*", "/", "%", "atan2"], ["^"],
+        ["or"],
+        ["and", "unless"],
+        PromQL.comparisons,
+        ["+", "-"],
+        ["*", "/", "%", "atan2"],
+        ["^"],
     ]
 
-    init(tokens: [PromQLToken]) { self.tokens = tokens }
+    init(tokens: [PromQLToken]) {
+        self.tokens = tokens
+    }
 
     var token: PromQLToken { tokens[next] }
 
     func unexpected(_ wanted: String = "") -> PromQLError {
         let found = "unexpected \(token.spelling)"
         return PromQLError(
-            reason: wanted.isEmpty ? found : "expected \(wanted), not \(token.spelling)", offset: token.range.lowerBound
+            reason: wanted.isEmpty ? found : "expected \(wanted), not \(token.spelling)",
+            offset: token.range.lowerBound
         )
     }
 
@@ -129,28 +155,48 @@ private struct Parser {
         return true
     }
 
-    private mutating func expect(_ symbol: String) throws(PromQLError) { if !take(symbol) { throw unexpected(symbol) } }
+    private mutating func expect(_ symbol: String) throws(PromQLError) {
+        if !take(symbol) {
+            throw unexpected(symbol)
+        }
+    }
 
     // MARK: Operators
 
-    mutating func expression() throws(PromQLError) -> PromQL { try operation(0) }
+    mutating func expression() throws(PromQLError) -> PromQL {
+        try operation(0)
+    }
 
     private mutating func operation(_ level: Int) throws(PromQLError) -> PromQL {
         guard level < Self.levels.count else { return try signed() }
+
         var left = try operation(level + 1)
-        while Self.levels[level].contains(token.spelling.lowercased()), token.kind == .name || token.kind == .symbol {
+        while Self.levels[level].contains(token.spelling.lowercased()),
+            token.kind == .name || token.kind == .symbol
+        {
             let sign = token.spelling.lowercased()
             operations += 1
-            if operations > Self.mostOperations { throw unexpected("at most \(Self.mostOperations) operators") }
+
+            if operations > Self.mostOperations {
+                throw unexpected("at most \(Self.mostOperations) operators")
+            }
+
             next += 1
             let isBool = token.isWord("bool")
-            if isBool { next += 1 }
+            if isBool {
+                next += 1
+            }
+
             let clauses = try matching()
             let right = try operation(level + 1)
             left = PromQL(
                 isBool ? .call("bool", [left, right]) : .binary(sign, left, right),
-                left.range.lowerBound..<right.range.upperBound, reach: max(left.reach, right.reach), clauses)
+                left.range.lowerBound..<right.range.upperBound,
+                reach: max(left.reach, right.reach),
+                clauses
+            )
         }
+
         return left
     }
 
@@ -172,28 +218,42 @@ private struct Parser {
     private mutating func labels() throws(PromQLError) -> [String] {
         var labels: [String] = []
         try expect("(")
+
         while !take(")") {
             guard token.isName else { throw unexpected("a label") }
             labels.append(token.spelling)
             next += 1
-            if !take(","), !token.isSymbol(")") { throw unexpected("a comma or )") }
+            if !take(","), !token.isSymbol(")") {
+                throw unexpected("a comma or )")
+            }
         }
+
         return labels
     }
 
     private mutating func signed() throws(PromQLError) -> PromQL {
         depth += 1
         defer { depth -= 1 }
+
         if depth > Self.maxNesting {
-            throw PromQLError(reason: "the expression is nested too deeply", offset: token.range.lowerBound)
+            throw PromQLError(
+                reason: "the expression is nested too deeply",
+                offset: token.range.lowerBound
+            )
         }
+
         let start = token.range.lowerBound
         guard token.isSymbol("-") || token.isSymbol("+") else { return try postfix(primary()) }
+
         let isNegative = token.isSymbol("-")
         next += 1
         let query = try signed()
         let range = start..<query.range.upperBound
-        if case .number(let number) = query.form { return PromQL(.number(isNegative ? -number : number), range) }
+
+        if case .number(let number) = query.form {
+            return PromQL(.number(isNegative ? -number : number), range)
+        }
+
         return PromQL(.call("-", [query]), range, reach: query.reach)
     }
 
@@ -203,23 +263,37 @@ private struct Parser {
         while true {
             var reach = query.reach
             if take("[") {
-                guard case .duration(let range) = token.kind else { throw unexpected("a duration such as 5m") }
-                while !token.isSymbol("]"), token.kind != .end { next += 1 }
+                guard case .duration(let range) = token.kind else {
+                    throw unexpected("a duration such as 5m")
+                }
+
+                while !token.isSymbol("]"), token.kind != .end {
+                    next += 1
+                }
+
                 try expect("]")
                 reach += range
             } else if token.isWord("offset") {
                 next += 1
                 let isNegative = take("-")
-                guard case .duration(let offset) = token.kind else { throw unexpected("a duration such as 5m") }
+                guard case .duration(let offset) = token.kind else {
+                    throw unexpected("a duration such as 5m")
+                }
+
                 next += 1
-                if !isNegative { reach += offset }
+                if !isNegative {
+                    reach += offset
+                }
             } else if take("@") {
                 _ = take("-")
                 next += token.kind == .end ? 0 : 1
-                if take("(") { try expect(")") }
+                if take("(") {
+                    try expect(")")
+                }
             } else {
                 return query
             }
+
             let range = query.range.lowerBound..<tokens[next - 1].range.upperBound
             query = PromQL(query.form, range, reach: reach, query.clauses)
         }
@@ -247,25 +321,40 @@ private struct Parser {
             try expect(")")
             let range = first.range.lowerBound..<tokens[next - 1].range.upperBound
             return PromQL(query.form, range, reach: query.reach, query.clauses)
-        case .symbol where first.spelling == "{": return try selector(nil)
-        case .symbol, .duration, .end: throw unexpected("a metric or a number")
+        case .symbol where first.spelling == "{":
+            return try selector(nil)
+        case .symbol, .duration, .end:
+            throw unexpected("a metric or a number")
         }
     }
 
-    private mutating func call(_ name: PromQLToken, _ isAggregation: Bool, _ grouping: PromQL.Clause?)
-        throws(PromQLError) -> PromQL
-    {
+    private mutating func call(
+        _ name: PromQLToken,
+        _ isAggregation: Bool,
+        _ grouping: PromQL.Clause?
+    ) throws(PromQLError) -> PromQL {
         try expect("(")
         var arguments: [PromQL] = []
         while !take(")") {
             arguments.append(try expression())
-            if !take(","), !token.isSymbol(")") { throw unexpected("a comma or )") }
+            if !take(","), !token.isSymbol(")") {
+                throw unexpected("a comma or )")
+            }
         }
+
         var grouping = grouping
-        if isAggregation, grouping == nil { grouping = try clause(.by, .without) }
+        if isAggregation, grouping == nil {
+            grouping = try clause(.by, .without)
+        }
+
         let range = name.range.lowerBound..<tokens[next - 1].range.upperBound
         let reach = arguments.map(\.reach).max() ?? .zero
-        return PromQL(.call(name.spelling.lowercased(), arguments), range, reach: reach, grouping.map { [$0] } ?? [])
+        return PromQL(
+            .call(name.spelling.lowercased(), arguments),
+            range,
+            reach: reach,
+            grouping.map { [$0] } ?? []
+        )
     }
 
     private mutating func selector(_ name: PromQLToken?) throws(PromQLError) -> PromQL {
@@ -276,23 +365,32 @@ private struct Parser {
             while !take("}") {
                 let label = token
                 guard label.isName else { throw unexpected("a label") }
+
                 next += 1
                 let sign = token.spelling
                 guard token.kind == .symbol, ["=", "!=", "=~", "!~"].contains(sign) else {
                     throw unexpected("=, !=, =~ or !~")
                 }
+
                 next += 1
                 guard case .text(let value) = token.kind else { throw unexpected("a text in quotes") }
+
                 next += 1
                 if label.spelling == "__name__", sign == "=" {
                     metric = value
                 } else {
                     matchers.append(PromQL.Matcher(label: label.spelling, sign: sign, value: value))
                 }
-                if !take(","), !token.isSymbol("}") { throw unexpected("a comma or }") }
+
+                if !take(","), !token.isSymbol("}") {
+                    throw unexpected("a comma or }")
+                }
             }
         }
+
         return PromQL(
-            .selector(PromQL.Selector(metric: metric, matchers: matchers)), start..<tokens[next - 1].range.upperBound)
+            .selector(PromQL.Selector(metric: metric, matchers: matchers)),
+            start..<tokens[next - 1].range.upperBound
+        )
     }
 }

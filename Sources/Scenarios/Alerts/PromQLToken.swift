@@ -22,9 +22,14 @@ struct PromQLToken: Equatable {
 
     var isName: Bool { kind == .name }
 
-    func isSymbol(_ symbol: String) -> Bool { kind == .symbol && spelling == symbol }
+    func isSymbol(_ symbol: String) -> Bool {
+        kind == .symbol && spelling == symbol
+    }
+
     /// Keywords and functions are the same in upper and lower case.
-    func isWord(_ word: String) -> Bool { kind == .name && spelling.lowercased() == word }
+    func isWord(_ word: String) -> Bool {
+        kind == .name && spelling.lowercased() == word
+    }
 }
 
 /// An expression that is not PromQL.
@@ -41,7 +46,10 @@ extension PromQLToken {
     /// Splits an expression into words, without comments and blanks. The last one is the end.
     static func scan(_ expression: String) throws(PromQLError) -> [PromQLToken] {
         let text = Array(expression.utf8)
-        if text.count > longest { throw PromQLError(reason: "the expression is longer than 64 KiB", offset: 0) }
+        if text.count > longest {
+            throw PromQLError(reason: "the expression is longer than 64 KiB", offset: 0)
+        }
+
         var tokens: [PromQLToken] = []
         var offset = 0
         while offset < text.count {
@@ -56,6 +64,7 @@ extension PromQLToken {
                 offset = token.range.upperBound
             }
         }
+
         return tokens + [PromQLToken(kind: .end, spelling: "the end", range: offset..<offset)]
     }
 
@@ -63,17 +72,29 @@ extension PromQLToken {
         let byte = text[start]
         let word = text[start...].prefix { $0.isWord }
         let spelling = { (end: Int) in String(decoding: text[start..<end], as: UTF8.self) }
-        if byte.isDigit || byte == UInt8(ascii: ".") { return try number(in: text, at: start) }
+        if byte.isDigit || byte == UInt8(ascii: ".") {
+            return try number(in: text, at: start)
+        }
+
         if !word.isEmpty {
             let isNumber = ["inf", "nan"].contains(spelling(word.endIndex).lowercased())
             let kind: Kind = isNumber ? .number(Double(spelling(word.endIndex)) ?? .nan) : .name
-            return PromQLToken(kind: kind, spelling: spelling(word.endIndex), range: start..<word.endIndex)
+            return PromQLToken(
+                kind: kind,
+                spelling: spelling(word.endIndex),
+                range: start..<word.endIndex
+            )
         }
-        if "\"'`".utf8.contains(byte) { return try quoted(in: text, at: start) }
+
+        if "\"'`".utf8.contains(byte) {
+            return try quoted(in: text, at: start)
+        }
+
         let symbol = symbols.first { text[start...].starts(with: $0.utf8) } ?? "\(Character(Unicode.Scalar(byte)))"
         guard symbols.contains(symbol) || "+-*/%^()[]{},=<>@:".contains(symbol) else {
             throw PromQLError(reason: "unexpected \(spelling(min(start + 1, text.count)))", offset: start)
         }
+
         return PromQLToken(kind: .symbol, spelling: symbol, range: start..<start + symbol.utf8.count)
     }
 
@@ -87,14 +108,17 @@ extension PromQLToken {
             }
             end += 1
         }
+
         let spelling = String(decoding: text[start..<end], as: UTF8.self)
         let range = start..<end
         if let number = Double(spelling), number.isFinite {
             return PromQLToken(kind: .number(number), spelling: spelling, range: range)
         }
+
         guard let duration = duration(spelling) else {
             throw PromQLError(reason: "\(spelling) is neither a number nor a duration", offset: start)
         }
+
         return PromQLToken(kind: .duration(duration), spelling: spelling, range: range)
     }
 
@@ -102,16 +126,23 @@ extension PromQLToken {
         guard let literal = GoQuote.literal(startOf: text[start...]) else {
             throw PromQLError(reason: "the quote that begins here does not end", offset: start)
         }
+
         let spelling = String(decoding: literal, as: UTF8.self)
         guard let value = GoQuote.text(of: spelling) else {
             throw PromQLError(reason: "\(spelling) has an unknown escape", offset: start)
         }
+
         return PromQLToken(kind: .text(value), spelling: spelling, range: literal.indices)
     }
 
     private static let units: [(name: String, length: Duration)] = [
-        ("ms", .milliseconds(1)), ("s", .seconds(1)), ("m", .seconds(60)), ("h", .seconds(3_600)),
-        ("d", .seconds(86_400)), ("w", .seconds(604_800)), ("y", .seconds(31_536_000)),
+        ("ms", .milliseconds(1)),
+        ("s", .seconds(1)),
+        ("m", .seconds(60)),
+        ("h", .seconds(3_600)),
+        ("d", .seconds(86_400)),
+        ("w", .seconds(604_800)),
+        ("y", .seconds(31_536_000)),
     ]
 
     /// Reads a duration of Prometheus, such as `1d` or `1h30m`; nil if it is none, or longer than a hundred years.
@@ -121,13 +152,18 @@ extension PromQLToken {
         repeat {
             let digits = rest.prefix { $0.isNumber }
             let unit = rest.dropFirst(digits.count).prefix { $0.isLetter }
-            guard let count = Int64(digits), count < 1 << 40,
+            guard let count = Int64(digits),
+                count < 1 << 40,
                 let length = units.first(where: { $0.name == unit })?.length,
                 count <= 3_153_600_000_000 / length.milliseconds
-            else { return text == "0" ? .zero : nil }
+            else {
+                return text == "0" ? .zero : nil
+            }
+
             total += length * Int(count)
             rest = rest.dropFirst(digits.count + unit.count)
         } while !rest.isEmpty
+
         return total
     }
 }

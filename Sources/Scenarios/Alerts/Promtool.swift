@@ -23,13 +23,16 @@ struct Promtool {
     }
 
     static func require() throws(SettingError) {
-        do throws(IOError) { _ = try Tool.run(["promtool", "--version"]) } catch {
+        do throws(IOError) {
+            _ = try Tool.run(["promtool", "--version"])
+        } catch {
             throw SettingError(
                 """
                 This command needs promtool, which judges the alerts, but there is none: \(error.message)
                 It comes with Prometheus: `apt-get install prometheus`, `brew install prometheus`, or
                 https://prometheus.io/download/
-                """)
+                """
+            )
         }
     }
 
@@ -37,24 +40,45 @@ struct Promtool {
     typealias Question = (expression: String, at: Duration)
 
     /// Evaluates the rules all the time, and returns the results of some expressions.
-    static func evaluate(_ questions: [Question], _ file: RuleFile, on log: JSONValue, _ scraping: Scraping)
-        throws(SettingError) -> [Sample]
-    {
+    static func evaluate(
+        _ questions: [Question],
+        _ file: RuleFile,
+        on log: JSONValue,
+        _ scraping: Scraping
+    ) throws(SettingError) -> [Sample] {
         let text = { (time: Duration) in JSONValue.string("\(time.milliseconds)ms") }
-        let checks = questions.map { ["expr": .string($0.expression), "eval_time": text($0.at)] as JSONValue }
+        let checks = questions.map {
+            ["expr": .string($0.expression), "eval_time": text($0.at)] as JSONValue
+        }
         let test: JSONValue = [
-            "rule_files": .array(["rules.json"]), "evaluation_interval": text(scraping.evaluationInterval),
+            "rule_files": .array(["rules.json"]),
+            "evaluation_interval": text(scraping.evaluationInterval),
             "tests": .array([
-                ["interval": text(scraping.interval), "input_series": log, "promql_expr_test": .array(checks)]
+                [
+                    "interval": text(scraping.interval),
+                    "input_series": log,
+                    "promql_expr_test": .array(checks),
+                ]
             ]),
         ]
-        let files = [(name: "rules.json", content: file.marked.json), (name: "test.json", content: test.json)]
+
+        let files = [
+            (name: "rules.json", content: file.marked.json),
+            (name: "test.json", content: test.json),
+        ]
+
         let result: (status: Int32, output: String)
-        do throws(IOError) { result = try Tool.run(["promtool", "test", "rules", "test.json"], on: files) } catch {
+        do throws(IOError) {
+            result = try Tool.run(["promtool", "test", "rules", "test.json"], on: files)
+        } catch {
             throw SettingError(error.message)
         }
+
         let samples = try read(result.output)
-        if samples.isEmpty, result.status != 0 { throw SettingError("promtool refuses the rules:\n\(result.output)") }
+        if samples.isEmpty, result.status != 0 {
+            throw SettingError("promtool refuses the rules:\n\(result.output)")
+        }
+
         return samples
     }
 
@@ -69,27 +93,45 @@ struct Promtool {
         for line in output.utf8.split(separator: UInt8(ascii: "\n")) {
             var scanner = Scanner(line)
             scanner.skipSpaces()
+
             if scanner.take("expr: ") {
                 guard let expression = scanner.quoted(), scanner.take(", time: ") else { continue }
+
                 let time = scanner.prefix { $0 != UInt8(ascii: ",") }
                 if scanner.take(", err: ") {
                     // Without the other expressions, a report tells less, but nothing wrong.
-                    if expression != "ALERTS" { continue }
+                    if expression != "ALERTS" {
+                        continue
+                    }
                     throw SettingError("\(expression): \(scanner.rest)")
                 }
+
                 check = PromQLToken.duration(time).map { (expression, $0) }
             } else if let found = check, scanner.take("got:") {
                 scanner.skipSpaces()
                 while let (labels, value) = scanner.sample() {
-                    samples.append(Sample(expression: found.expression, time: found.time, labels: labels, value: value))
-                    if !scanner.take(", ") { break }
+                    samples.append(
+                        Sample(
+                            expression: found.expression,
+                            time: found.time,
+                            labels: labels,
+                            value: value
+                        )
+                    )
+
+                    if !scanner.take(", ") {
+                        break
+                    }
                 }
+
                 guard scanner.isAtEnd || scanner.rest == "nil" else {
                     throw SettingError("cannot understand promtool: \(scanner.rest.prefix(200))")
                 }
+
                 check = nil
             }
         }
+
         return samples
     }
 }
@@ -97,12 +139,16 @@ struct Promtool {
 private struct Scanner {
     private var text: Substring.UTF8View
 
-    init(_ text: Substring.UTF8View) { self.text = text }
+    init(_ text: Substring.UTF8View) {
+        self.text = text
+    }
 
     var isAtEnd: Bool { text.isEmpty }
     var rest: String { String(Substring(text)) }
 
-    mutating func skipSpaces() { text = text.drop { $0 == UInt8(ascii: " ") } }
+    mutating func skipSpaces() {
+        text = text.drop { $0 == UInt8(ascii: " ") }
+    }
 
     mutating func take(_ word: String) -> Bool {
         guard text.starts(with: word.utf8) else { return false }
@@ -117,7 +163,12 @@ private struct Scanner {
     }
 
     mutating func quoted() -> String? {
-        guard text.first == UInt8(ascii: "\""), let literal = GoQuote.literal(startOf: text) else { return nil }
+        guard text.first == UInt8(ascii: "\""),
+            let literal = GoQuote.literal(startOf: text)
+        else {
+            return nil
+        }
+
         text = text[literal.endIndex...]
         return GoQuote.text(of: String(Substring(literal)))
     }
@@ -126,6 +177,7 @@ private struct Scanner {
     mutating func sample() -> (labels: [(name: String, value: String)], value: Double)? {
         let start = text
         guard take("{") else { return nil }
+
         var labels: [(name: String, value: String)] = []
         while !take("}") {
             let name = prefix { $0 != UInt8(ascii: "=") }
@@ -133,8 +185,12 @@ private struct Scanner {
             labels.append((name, value))
             _ = take(", ")
         }
+
         skipSpaces()
-        if let value = Double(prefix { $0 != UInt8(ascii: ",") }) { return (labels, value) }
+        if let value = Double(prefix { $0 != UInt8(ascii: ",") }) {
+            return (labels, value)
+        }
+
         text = start
         return nil
     }

@@ -46,10 +46,13 @@ package struct RuleFile: Sendable {
         let sources = try RuleSource.all(in: text, name: name)
         var rules: [Rule] = []
         for source in sources {
-            do throws(SettingError) { rules += try Self.rules(of: source) } catch {
+            do throws(SettingError) {
+                rules += try Self.rules(of: source)
+            } catch {
                 throw SettingError("\(name):\(source.document.locate(error))")
             }
         }
+
         self.rules = rules
         content = Self.merged(sources)
     }
@@ -58,19 +61,30 @@ package struct RuleFile: Sendable {
         guard case .object = source.content else {
             throw SettingError("a rule file begins with groups:", field: source.path)
         }
+
         let prefix = source.path.isEmpty ? "" : source.path + "."
         var rules: [Rule] = []
         for (group, members) in try Root(source.content, at: source.path).groups.enumerated() {
             for (number, form) in members.rules.enumerated() {
-                rules.append(try Rule(form, at: "\(prefix)groups[\(group)].rules[\(number)].", in: source.document))
+                rules.append(
+                    try Rule(
+                        form,
+                        at: "\(prefix)groups[\(group)].rules[\(number)].",
+                        in: source.document
+                    )
+                )
             }
         }
+
         return rules
     }
 
     /// Returns one rule file with all groups. Their names get a prefix, because Prometheus rejects duplicates.
     private static func merged(_ sources: [RuleSource]) -> JSONValue {
-        if sources.count == 1 { return sources[0].content }
+        if sources.count == 1 {
+            return sources[0].content
+        }
+
         var groups: [JSONValue] = []
         for (number, source) in sources.enumerated() {
             for group in source.content.list("groups") {
@@ -78,6 +92,7 @@ package struct RuleFile: Sendable {
                 groups.append(.object(group.members.filter { $0.name != "name" } + [("name", name)]))
             }
         }
+
         return ["groups": .array(groups)]
     }
 
@@ -104,14 +119,21 @@ extension JSONValue {
         .object(
             members.map { member in
                 guard member.name == name else { return member }
-                if case .object = member.value { return (name, change(member.value)) }
+                if case .object = member.value {
+                    return (name, change(member.value))
+                }
                 return (name, .array(member.value.elements.map(change)))
-            })
+            }
+        )
     }
 }
 
 extension RuleFile.Rule {
-    fileprivate init(_ form: RuleForm, at rule: String, in document: LocatedDocument) throws(SettingError) {
+    fileprivate init(
+        _ form: RuleForm,
+        at rule: String,
+        in document: LocatedDocument
+    ) throws(SettingError) {
         let path = rule + "expr"
         let place = document.locate(SettingError("", field: path))
         isAlert = form.record.isEmpty
@@ -119,21 +141,35 @@ extension RuleFile.Rule {
         expression = form.expression
         holds = form.holds
         keepsFiring = form.keepsFiring
-        (line, column) = (place.line, place.column)
+        line = place.line
+        column = place.column
         labels = form.labels.members.map(\.name)
         templates = [("labels", form.labels), ("annotations", form.annotations)].flatMap { kind, texts in
             texts.members.map { name, text in
                 let place = document.locate(SettingError("", field: "\(rule)\(kind).\(name)"))
                 return RuleFile.Template(
-                    labels: RuleFile.Template.labels(in: text.text), line: place.line, column: place.column)
+                    labels: RuleFile.Template.labels(in: text.text),
+                    line: place.line,
+                    column: place.column
+                )
             }
         }
-        if form.expression.isEmpty { throw SettingError("must be a PromQL expression", field: path) }
-        do throws(PromQLError) { query = try PromQL(form.expression) } catch {
-            let before = String(decoding: form.expression.utf8.prefix(error.offset).suffix(24), as: UTF8.self)
+
+        if form.expression.isEmpty {
+            throw SettingError("must be a PromQL expression", field: path)
+        }
+
+        do throws(PromQLError) {
+            query = try PromQL(form.expression)
+        } catch {
+            let before = String(
+                decoding: form.expression.utf8.prefix(error.offset).suffix(24),
+                as: UTF8.self
+            )
             let place = error.offset == 0 ? "at its start" : "after \(GoQuote.quote(before))"
             throw SettingError("\(error.reason), \(place)", field: path)
         }
+
         comparison = Comparison(in: expression, query)
     }
 }
@@ -153,6 +189,7 @@ extension RuleFile.Template {
                 }
             }
         }
+
         return names
     }
 }
@@ -163,7 +200,12 @@ private struct Root: Formed {
     let groups: [Group]
 
     static let forms = [
-        Form("rules", "A rule file", Field.list("groups", upTo: 1_000, "The groups."), make: { Root(groups: $0) })
+        Form(
+            "rules",
+            "A rule file",
+            Field.list("groups", upTo: 1_000, "The groups."),
+            make: { Root(groups: $0) }
+        )
     ]
 }
 
@@ -172,11 +214,19 @@ private struct Group: Formed {
 
     static let forms = [
         Form(
-            "group", "A group of rules", Field.list("rules", upTo: 10_000, "The rules."),
-            .value("name", "The group's name."), .setting("interval"), .setting("limit"), .setting("query_offset"),
-            .setting("labels"), .setting("partial_response_strategy"), .setting("source_tenants"),
+            "group",
+            "A group of rules",
+            Field.list("rules", upTo: 10_000, "The rules."),
+            .value("name", "The group's name."),
+            .setting("interval"),
+            .setting("limit"),
+            .setting("query_offset"),
+            .setting("labels"),
+            .setting("partial_response_strategy"),
+            .setting("source_tenants"),
             // The settings matter to Prometheus only.
-            make: { rules, _, _, _, _, _, _, _ in Group(rules: rules) })
+            make: { rules, _, _, _, _, _, _, _ in Group(rules: rules) }
+        )
     ]
 }
 
@@ -191,35 +241,66 @@ private struct RuleForm: Formed {
 
     static let forms = [
         Form(
-            "rule", "An alert or a recording rule", .text("alert", else: "", "The alert's name."),
-            .text("record", else: "", "The recorded metric."), .expression("expr"), .time("for"),
-            .time("keep_firing_for"), .texts("labels"), .texts("annotations"),
+            "rule",
+            "An alert or a recording rule",
+            .text("alert", else: "", "The alert's name."),
+            .text("record", else: "", "The recorded metric."),
+            .expression("expr"),
+            .time("for"),
+            .time("keep_firing_for"),
+            .texts("labels"),
+            .texts("annotations"),
             make: { alert, record, expression, holds, keepsFiring, labels, annotations in
                 if alert.isEmpty == record.isEmpty {
                     throw SettingError(alert.isEmpty ? "needs alert or record" : "has both alert and record")
                 }
+
                 if !record.isEmpty, holds + keepsFiring > .zero {
-                    throw SettingError("only alerts can wait", field: holds > .zero ? "for" : "keep_firing_for")
+                    throw SettingError(
+                        "only alerts can wait",
+                        field: holds > .zero ? "for" : "keep_firing_for"
+                    )
                 }
+
                 return RuleForm(
-                    alert: alert, record: record, expression: expression, holds: holds, keepsFiring: keepsFiring,
-                    labels: labels, annotations: annotations)
-            })
+                    alert: alert,
+                    record: record,
+                    expression: expression,
+                    holds: holds,
+                    keepsFiring: keepsFiring,
+                    labels: labels,
+                    annotations: annotations
+                )
+            }
+        )
     ]
 }
 
 extension Field<JSONValue> {
-    fileprivate static func setting(_ name: String) -> Self { .value(name, else: .null, "A setting of the group.") }
+    fileprivate static func setting(_ name: String) -> Self {
+        .value(name, else: .null, "A setting of the group.")
+    }
 
     fileprivate static func texts(_ name: String) -> Self {
         let value = Field<JSONValue>.value(name, else: .null, "Names and texts.")
         return value.converted { json in
-            if case .null = json { return json }
-            guard case .object(let members) = json else { throw SettingError("must be names with texts", field: name) }
-            for (label, text) in members {
-                if case .object = text { throw SettingError("must be a text", field: "\(name).\(label)") }
-                if case .array = text { throw SettingError("must be a text", field: "\(name).\(label)") }
+            if case .null = json {
+                return json
             }
+
+            guard case .object(let members) = json else {
+                throw SettingError("must be names with texts", field: name)
+            }
+
+            for (label, text) in members {
+                if case .object = text {
+                    throw SettingError("must be a text", field: "\(name).\(label)")
+                }
+                if case .array = text {
+                    throw SettingError("must be a text", field: "\(name).\(label)")
+                }
+            }
+
             return json
         }
     }
@@ -235,11 +316,15 @@ extension Field<String> {
 extension Field<Duration> {
     fileprivate static func time(_ name: String) -> Self {
         Field<JSONValue>.value(name, else: .null, "A duration of Prometheus.").converted { json in
-            if case .null = json { return .zero }
+            if case .null = json {
+                return .zero
+            }
+
             guard let duration = PromQLToken.duration(json.text) else {
                 let found = json.text.isEmpty ? "" : ", not " + json.text
                 throw SettingError("must be a duration such as 5m\(found)", field: name)
             }
+
             return duration
         }
     }
@@ -254,18 +339,27 @@ struct Comparison: Sendable {
     /// The first comparison of an expression. If both sides are metrics, the value is their difference.
     init?(in expression: String, _ query: PromQL) {
         guard let (left, sign, right) = query.comparison else { return nil }
+
         let bytes = Array(expression.utf8)
         let text = { (range: Range<Int>) in String(decoding: bytes[range], as: UTF8.self) }
         switch (left.form, right.form) {
-        case (.number, .number): return nil
-        case (_, .number(let number)): (value, self.sign, self.number) = (text(left.range), sign, number)
+        case (.number, .number):
+            return nil
+        case (_, .number(let number)):
+            value = text(left.range)
+            self.sign = sign
+            self.number = number
         case (.number(let number), _):
-            (value, self.sign, self.number) = (text(right.range), PromQL.mirrored(sign), number)
+            value = text(right.range)
+            self.sign = PromQL.mirrored(sign)
+            self.number = number
         default:
             // The words after the sign say which series belong together.
             let matching = text(left.range.upperBound..<right.range.lowerBound).split(separator: sign, maxSplits: 1)
             let rest = matching.last.map(String.init) ?? ""
-            (value, self.sign, self.number) = ("(\(text(left.range))) -\(rest)(\(text(right.range)))", sign, 0)
+            value = "(\(text(left.range))) -\(rest)(\(text(right.range)))"
+            self.sign = sign
+            self.number = 0
         }
     }
 
@@ -275,16 +369,27 @@ struct Comparison: Sendable {
     ///   - length: the time to look back.
     ///   - step: the time between two evaluations.
     func extremes(over length: Duration, every step: Duration) -> [String] {
-        ["max", "min"].map { "\($0)_over_time(\($0)(\(value))[\(length.milliseconds)ms:\(step.milliseconds)ms])" }
+        ["max", "min"].map {
+            "\($0)_over_time(\($0)(\(value))[\(length.milliseconds)ms:\(step.milliseconds)ms])"
+        }
     }
 
     /// How far the nearest of these values is from the condition. The condition itself does not hold.
     func distance(to values: ClosedRange<Double>) -> Double {
         switch sign {
-        case ">", ">=": number - values.upperBound
-        case "<", "<=": values.lowerBound - number
-        case "==": values.contains(number) ? 0 : min(abs(values.lowerBound - number), abs(values.upperBound - number))
-        default: 0
+        case ">", ">=":
+            number - values.upperBound
+        case "<", "<=":
+            values.lowerBound - number
+        case "==":
+            values.contains(number)
+                ? 0
+                : min(
+                    abs(values.lowerBound - number),
+                    abs(values.upperBound - number)
+                )
+        default:
+            0
         }
     }
 }

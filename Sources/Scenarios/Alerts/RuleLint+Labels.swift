@@ -8,90 +8,143 @@ extension RuleLint {
     /// names although no series has it.
     func labels(of query: PromQL, _ flaws: inout [String]) -> SeriesLabels? {
         switch query.form {
-        case .number, .text: return nil
+        case .number, .text:
+            return nil
         case .selector(let selector):
             let labels = labels(of: selector)
             flaws += selector.matchers.compactMap { labels.flaw($0.label) }
             return labels
-        case .call("bool", let sides): return match(sides[0], "a comparison", sides[1], query.clauses, &flaws)
-        case .binary(let sign, let left, let right): return match(left, sign, right, query.clauses, &flaws)
+        case .call("bool", let sides):
+            return match(sides[0], "a comparison", sides[1], query.clauses, &flaws)
+        case .binary(let sign, let left, let right):
+            return match(left, sign, right, query.clauses, &flaws)
         case .call(let name, let arguments):
             var all: [SeriesLabels] = []
-            for argument in arguments { if let labels = labels(of: argument, &flaws) { all.append(labels) } }
-            guard let labels = all.first else { return name == "vector" ? .only([], function: name, .any) : nil }
+            for argument in arguments {
+                if let labels = labels(of: argument, &flaws) {
+                    all.append(labels)
+                }
+            }
+
+            guard let labels = all.first else {
+                return name == "vector" ? .only([], function: name, .any) : nil
+            }
+
             if PromQL.aggregations.contains(name) {
                 return aggregate(labels, name, arguments, query.clauses.first, &flaws)
             }
+
             return call(name, arguments, on: labels, &flaws)
         }
     }
 
     func labels(of selector: PromQL.Selector) -> SeriesLabels {
         guard let name = selector.metric else { return .any }
-        if let labels = recordedLabels(name) { return labels }
+
+        if let labels = recordedLabels(name) {
+            return labels
+        }
+
         let target = scraping.targetLabels
         if name == "up", let job = selector.job, scraping.jobs.contains(where: { $0.name == job }) {
             return .metric("up", own: [], isExported: false, target)
         }
+
         let exported = scraping.hasExporter ? vocabulary.exporterMetric(name) : nil
         guard let metric = scraping.hasAgents ? vocabulary.agentMetric(name) : nil else {
             return exported.map { .metric(name, own: $0.labels, isExported: true, target) } ?? .any
         }
+
         let quantile = metric.kind == .summary && !metric.hasPart(name) ? ["quantile"] : []
         let own = metric.labels + quantile + (exported?.labels ?? [])
         return .metric(name, own: own, isExported: exported != nil, target)
     }
 
     private func aggregate(
-        _ labels: SeriesLabels, _ name: String, _ arguments: [PromQL], _ clause: PromQL.Clause?, _ flaws: inout [String]
+        _ labels: SeriesLabels,
+        _ name: String,
+        _ arguments: [PromQL],
+        _ clause: PromQL.Clause?,
+        _ flaws: inout [String]
     ) -> SeriesLabels {
         let named = clause?.labels ?? []
         flaws += named.compactMap(labels.flaw)
-        if PromQL.selections.contains(name) { return labels }
-        if clause?.word == .without { return .without(Set(named), function: name, labels) }
+
+        if PromQL.selections.contains(name) {
+            return labels
+        }
+        if clause?.word == .without {
+            return .without(Set(named), function: name, labels)
+        }
+
         let counted = name == "count_values" ? arguments.first?.text.map { [$0] } ?? [] : []
         return .only(Set(named + counted), function: name, labels)
     }
 
-    private func call(_ name: String, _ arguments: [PromQL], on labels: SeriesLabels, _ flaws: inout [String])
-        -> SeriesLabels?
-    {
+    private func call(
+        _ name: String,
+        _ arguments: [PromQL],
+        on labels: SeriesLabels,
+        _ flaws: inout [String]
+    ) -> SeriesLabels? {
         let texts = arguments.dropFirst().map { $0.text ?? "" }
         switch name {
         case "absent", "absent_over_time":
             guard case .selector(let selector)? = arguments.first?.form else {
                 return .only([], function: name, labels)
             }
-            return .only(Set(selector.matchers.filter { $0.sign == "=" }.map(\.label)), function: name, labels)
+            return .only(
+                Set(selector.matchers.filter { $0.sign == "=" }.map(\.label)),
+                function: name,
+                labels
+            )
         case "label_replace" where texts.count == 4:
             flaws += [texts[2]].filter { !$0.isEmpty }.compactMap(labels.flaw)
             return .with([texts[0]], labels)
         case "label_join" where texts.count >= 2:
             flaws += texts.dropFirst(2).compactMap(labels.flaw)
             return .with([texts[0]], labels)
-        case "scalar": return nil
-        default: return labels
+        case "scalar":
+            return nil
+        default:
+            return labels
         }
     }
 
     private func match(
-        _ left: PromQL, _ sign: String, _ right: PromQL, _ clauses: [PromQL.Clause], _ flaws: inout [String]
+        _ left: PromQL,
+        _ sign: String,
+        _ right: PromQL,
+        _ clauses: [PromQL.Clause],
+        _ flaws: inout [String]
     ) -> SeriesLabels? {
-        let (a, b) = (labels(of: left, &flaws), labels(of: right, &flaws))
+        let a = labels(of: left, &flaws)
+        let b = labels(of: right, &flaws)
         guard let a, let b else { return a ?? b }
-        let (matching, group) = (clauses.first, clauses.dropFirst().first)
+
+        let matching = clauses.first
+        let group = clauses.dropFirst().first
         for label in matching?.labels ?? [] {
             let found = [a, b].compactMap { $0.flaw(label) }
             // After `ignoring`, a label is right if one side has it.
-            if let flaw = found.first, matching?.word == .on || found.count == 2 { flaws.append(flaw) }
+            if let flaw = found.first, matching?.word == .on || found.count == 2 {
+                flaws.append(flaw)
+            }
         }
-        if sign == "or" { return .either(a, b) }
-        if sign == "and" || sign == "unless" { return a }
+
+        if sign == "or" {
+            return .either(a, b)
+        }
+        if sign == "and" || sign == "unless" {
+            return a
+        }
+
         if let group {
             let (many, one) = group.word == .groupLeft ? (a, b) : (b, a)
             flaws += group.labels.compactMap(one.flaw)
             return .with(Set(group.labels), many)
         }
+
         let named = Set(matching?.labels ?? [])
         switch matching?.word {
         case .on: return .only(named, function: sign, a)
@@ -115,22 +168,35 @@ indirect enum SeriesLabels: Sendable {
     /// Explains why no series has a label, and names the right one. Nil if one can have it.
     func flaw(_ label: String) -> String? {
         switch self {
-        case .any: return nil
+        case .any:
+            return nil
         case .metric(let name, let own, let isExported, let target):
-            if own.contains(label) || target.has(label, besides: own, isExported: isExported) { return nil }
-            if label == "quantile" { return "\(name) has no quantiles" }
+            if own.contains(label) || target.has(label, besides: own, isExported: isExported) {
+                return nil
+            }
+            if label == "quantile" {
+                return "\(name) has no quantiles"
+            }
             return "\(name) has no label \(label); \(Self.advice(label, own))"
         case .only(let kept, let function, let before):
-            if kept.contains(label) || before.isAny { return nil }
-            if let flaw = before.flaw(label) { return flaw }
+            if kept.contains(label) || before.isAny {
+                return nil
+            }
+            if let flaw = before.flaw(label) {
+                return flaw
+            }
             let isAbsent = function.hasPrefix("absent")
             let advice = isAbsent ? "; it has those with a value in its selector" : "; add by (\(label))"
             return "the result of \(function) has no label \(label)\(advice)"
         case .without(let removed, let function, let before):
-            if removed.contains(label) { return "the result of \(function) has no label \(label)" }
+            if removed.contains(label) {
+                return "the result of \(function) has no label \(label)"
+            }
             return before.flaw(label)
-        case .with(let added, let before): return added.contains(label) ? nil : before.flaw(label)
-        case .either(let first, let second): return first.flaw(label).flatMap { second.flaw(label) == nil ? nil : $0 }
+        case .with(let added, let before):
+            return added.contains(label) ? nil : before.flaw(label)
+        case .either(let first, let second):
+            return first.flaw(label).flatMap { second.flaw(label) == nil ? nil : $0 }
         }
     }
 
@@ -147,9 +213,16 @@ indirect enum SeriesLabels: Sendable {
 
     private static func advice(_ label: String, _ own: [String]) -> String {
         let known = own.filter { $0 != "quantile" }
-        if let near = nearest(to: label, among: own) { return "use \(near)" }
-        if known.count == 1 { return "use \(known[0])" }
-        if known.isEmpty { return "it has only those of its target, such as instance" }
+        if let near = nearest(to: label, among: own) {
+            return "use \(near)"
+        }
+        if known.count == 1 {
+            return "use \(known[0])"
+        }
+        if known.isEmpty {
+            return "it has only those of its target, such as instance"
+        }
+
         return "it has " + known.dropLast().joined(separator: ", ") + " and " + known[known.count - 1]
     }
 
@@ -161,17 +234,26 @@ indirect enum SeriesLabels: Sendable {
     /// Returns the first label that means the same as a missing one.
     static func synonym(of label: String, among own: [String]) -> String? {
         let words = label.lowercased()
-        return synonyms.lazy.filter { $0.contains(words) }.compactMap { $0.first(where: own.contains) }.first
+        return synonyms.lazy
+            .filter { $0.contains(words) }
+            .compactMap { $0.first(where: own.contains) }.first
     }
 
     /// Labels that are often taken for each other. The first ones are the most likely to be meant.
     private static let synonyms = [
         ["member", "node", "node_name", "host", "hostname", "server", "agent"],
-        ["service_name", "service", "name", "app", "service_id"], ["service_id", "instance_id", "id"],
-        ["datacenter", "dc", "data_center"], ["method", "verb", "http_method"],
-        ["path", "url", "uri", "route", "handler"], ["op", "operation", "verb", "method"],
-        ["status", "state", "health", "node_state"], ["check", "check_name", "check_id"],
-        ["peer_name", "peer", "peer_id"], ["network", "pool"], ["version", "build", "release"], ["key", "name"],
+        ["service_name", "service", "name", "app", "service_id"],
+        ["service_id", "instance_id", "id"],
+        ["datacenter", "dc", "data_center"],
+        ["method", "verb", "http_method"],
+        ["path", "url", "uri", "route", "handler"],
+        ["op", "operation", "verb", "method"],
+        ["status", "state", "health", "node_state"],
+        ["check", "check_name", "check_id"],
+        ["peer_name", "peer", "peer_id"],
+        ["network", "pool"],
+        ["version", "build", "release"],
+        ["key", "name"],
         ["quantile", "le", "percentile"],
     ]
 }
@@ -192,14 +274,27 @@ struct TargetLabels: Sendable {
 
     /// Returns true if the series of a metric can have a label that is not the metric's own.
     func has(_ label: String, besides own: [String], isExported: Bool) -> Bool {
-        if ["job", "instance", "__name__"].contains(label) { return true }
+        if ["job", "instance", "__name__"].contains(label) {
+            return true
+        }
+
         // Prometheus renames a metric's label if the target has one of that name.
-        if label.hasPrefix("exported_") { return own.contains(String(label.dropFirst("exported_".count))) }
-        if let configured, !hasOthers { return configured.contains(label) }
-        if configured?.contains(label) ?? false { return true }
+        if label.hasPrefix("exported_") {
+            return own.contains(String(label.dropFirst("exported_".count)))
+        }
+        if let configured, !hasOthers {
+            return configured.contains(label)
+        }
+        if configured?.contains(label) ?? false {
+            return true
+        }
+
         // The node of an agent is that of its metrics. The exporter's node is not.
         let synonym = SeriesLabels.synonym(of: label, among: own)
-        if hasOthers { return synonym == nil && NearestWord.to(label, among: own) == nil }
+        if hasOthers {
+            return synonym == nil && NearestWord.to(label, among: own) == nil
+        }
+
         let isOfAgent = !isExported && ["node", "host", "hostname"].contains(label)
         return Self.usual.contains(label) && (synonym == nil || isOfAgent)
     }
@@ -220,10 +315,16 @@ package struct Vocabulary: Sendable {
 
     /// A metric of an agent. The sum and count of a summary have names of their own.
     func agentMetric(_ name: String) -> Metric? {
-        if let metric = agent[name] { return metric }
-        for suffix in ["_sum", "_count"] where name.hasSuffix(suffix) {
-            if let metric = agentMetric(String(name.dropLast(suffix.count))), metric.kind == .summary { return metric }
+        if let metric = agent[name] {
+            return metric
         }
+
+        for suffix in ["_sum", "_count"] where name.hasSuffix(suffix) {
+            if let metric = agentMetric(String(name.dropLast(suffix.count))), metric.kind == .summary {
+                return metric
+            }
+        }
+
         return agent.keys.filter { Self.fits(name, $0) }.min().flatMap { agent[$0] }
     }
 
@@ -233,7 +334,9 @@ package struct Vocabulary: Sendable {
         return name.count >= pattern.count && name.hasPrefix(pattern[..<star]) && name.hasSuffix(end)
     }
 
-    func exporterMetric(_ name: String) -> ExporterMetric? { exporter[name] }
+    func exporterMetric(_ name: String) -> ExporterMetric? {
+        exporter[name]
+    }
 
     /// True for a metric of an agent that only other releases have.
     func isOfOtherRelease(_ name: String) -> Bool {
@@ -253,14 +356,17 @@ package struct Vocabulary: Sendable {
             metric.prometheusNames().contains { own in
                 let start = own.prefix { $0 != "*" }
                 let end = own.dropFirst("consul".count)
-                return names.contains { $0.hasPrefix(start) || metric.kind == .gauge && $0.hasSuffix(end) }
+                return names.contains {
+                    $0.hasPrefix(start) || metric.kind == .gauge && $0.hasSuffix(end)
+                }
             }
         }
     }
 
     /// Metrics that have changed their names, or that other metrics replace.
     private static let successors = [
-        (prefix: "consul_http_", name: "consul_api_http"), (prefix: "consul_raft_boltdb_", name: "consul_raft_wal_*"),
+        (prefix: "consul_http_", name: "consul_api_http"),
+        (prefix: "consul_raft_boltdb_", name: "consul_raft_wal_*"),
         (prefix: "consul_raft_wal_", name: "consul_raft_boltdb_*"),
     ]
 
@@ -271,6 +377,7 @@ package struct Vocabulary: Sendable {
         {
             return successor.name
         }
+
         let words = Self.words(name)
         var best: (score: Double, names: [String]) = (0.5, [])
         let names = Set(agent.keys).union(exporter.keys).sorted()
@@ -284,10 +391,14 @@ package struct Vocabulary: Sendable {
                 best.names.append(candidate)
             }
         }
+
         guard
             let found = NearestWord.to(name, among: best.names) ?? best.names.first
                 ?? NearestWord.to(name, among: names)
-        else { return nil }
+        else {
+            return nil
+        }
+
         let source = agent[found] == nil ? " of consul_exporter" : ""
         return found + (status(in: words, of: found).map { "{status=\"\($0)\"}" } ?? "") + source
     }

@@ -38,22 +38,37 @@ package struct RuleLint {
     /// Checks all rules of a file.
     ///
     /// - Parameter files: the files whose recorded metrics are known; nil for this one only.
-    package static func check(_ file: RuleFile, _ scraping: Scraping, among files: [RuleFile]? = nil) -> [Warning] {
+    package static func check(
+        _ file: RuleFile,
+        _ scraping: Scraping,
+        among files: [RuleFile]? = nil
+    ) -> [Warning] {
         let lint = RuleLint(files ?? [file], scraping)
         return file.rules.flatMap { lint.check($0) }
     }
 
     private init(_ files: [RuleFile], _ scraping: Scraping) {
-        (vocabulary, self.scraping) = (Vocabulary(scraping.release ?? .standard), scraping)
+        vocabulary = Vocabulary(scraping.release ?? .standard)
+        self.scraping = scraping
         let rules = files.flatMap(\.rules).filter { !$0.isAlert }
         let namesakes = Dictionary(grouping: rules, by: \.name)
         recorded = namesakes.mapValues { _ in Recording() }
+
         for rule in rules where namesakes[rule.name]?.count == 1 {
             var flaws: [String] = []
-            var recording = Recording(counter: counter(in: rule.query), emptySeries: emptySeries(in: rule.query))
+            var recording = Recording(
+                counter: counter(in: rule.query),
+                emptySeries: emptySeries(in: rule.query)
+            )
+
             let outcome = outcome(of: rule.query, &flaws)
-            if outcome.reason != nil { recording.outcome = outcome }
-            if let labels = labels(of: rule.query, &flaws) { recording.labels = .with(Set(rule.labels), labels) }
+            if outcome.reason != nil {
+                recording.outcome = outcome
+            }
+            if let labels = labels(of: rule.query, &flaws) {
+                recording.labels = .with(Set(rule.labels), labels)
+            }
+
             recorded[rule.name] = recording
         }
     }
@@ -63,7 +78,8 @@ package struct RuleLint {
         let warning = { (kind: Warning.Kind, reason: String) in
             Warning(rule: rule.name, kind: kind, reason: reason, line: rule.line, column: rule.column)
         }
-        var (wrongLabels, flaws) = ([String](), [String]())
+        var wrongLabels = [String]()
+        var flaws = [String]()
         let labels = labels(of: rule.query, &wrongLabels)
         let main: Warning? =
             switch outcome(of: rule.query, &flaws) {
@@ -72,15 +88,24 @@ package struct RuleLint {
             case .number where rule.isAlert: warning(.alwaysFires, "it compares no metric")
             case .number, .unknown: flaws.first.map { warning(.partly, $0) }
             }
+
         var warnings = [main].compactMap { $0 }
         for reason in wrongLabels where !warnings.contains(where: { $0.reason == reason }) {
             warnings.append(warning(.partly, reason))
         }
+
         guard let labels else { return warnings }
+
         return warnings
             + rule.templates.flatMap { template in
                 template.labels.compactMap(labels.flaw).map {
-                    Warning(rule: rule.name, kind: .gap, reason: $0, line: template.line, column: template.column)
+                    Warning(
+                        rule: rule.name,
+                        kind: .gap,
+                        reason: $0,
+                        line: template.line,
+                        column: template.column
+                    )
                 }
             }
     }
@@ -102,38 +127,55 @@ package struct RuleLint {
             case .unknown, .nothing: nil
             }
         }
+
         var reason: String? {
             switch self {
             case .constant(_, let reason), .nothing(let reason): reason
             case .unknown, .number: nil
             }
         }
-        var isNothing: Bool { if case .nothing = self { true } else { false } }
+
+        var isNothing: Bool {
+            if case .nothing = self {
+                true
+            } else {
+                false
+            }
+        }
     }
 
     private func outcome(of query: PromQL, _ flaws: inout [String]) -> Outcome {
         switch query.form {
-        case .number(let number): return .number(number)
-        case .text: return .unknown
+        case .number(let number):
+            return .number(number)
+        case .text:
+            return .unknown
         case .selector(let selector):
             let outcome = outcome(of: selector)
-            if let reason = outcome.reason ?? misspelling(of: selector) { flaws.append(reason) }
+            if let reason = outcome.reason ?? misspelling(of: selector) {
+                flaws.append(reason)
+            }
             return outcome
         case .call(let name, let arguments):
             if name == "histogram_quantile", let flaw = missingBuckets(in: query) {
                 flaws.append(flaw)
                 return .nothing(flaw)
             }
+
             let known = flaws.count
             let outcomes = arguments.map { outcome(of: $0, &flaws) }
+
             // The number of series does not depend on their values.
             let isAboutSeries = name.hasPrefix("absent") || name == "count"
             if isAboutSeries, query.comparison == nil, !outcomes.contains(where: \.isNothing) {
                 flaws.removeSubrange(known...)
             }
+
             return Self.call(name, outcomes)
         case .binary(let sign, let left, let right):
-            if PromQL.comparisons.contains(sign), let flaw = constantForCounter(left, right) { flaws.append(flaw) }
+            if PromQL.comparisons.contains(sign), let flaw = constantForCounter(left, right) {
+                flaws.append(flaw)
+            }
             let outcome = Self.combine(sign, outcome(of: left, &flaws), outcome(of: right, &flaws))
             guard case .unknown = outcome, PromQL.comparisons.contains(sign) else { return outcome }
             return emptySeries(meeting: left, sign, right).map { .constant(0, $0) } ?? .unknown
@@ -151,29 +193,63 @@ package struct RuleLint {
         if name == "vector", let value = arguments.first?.value {
             return .constant(value, "its value is always the same")
         }
-        let series = arguments.first { if case .number = $0 { false } else { $0.reason != nil } }
+
+        let series = arguments.first {
+            if case .number = $0 {
+                false
+            } else {
+                $0.reason != nil
+            }
+        }
+
         guard let series, let reason = series.reason else { return .unknown }
-        if name.hasPrefix("absent") { return series.isNothing ? .constant(1, reason) : .unknown }
-        if name == "bool" { return .unknown }
-        if series.isNothing { return ["scalar", "vector"].contains(name) ? .unknown : series }
+
+        if name.hasPrefix("absent") {
+            return series.isNothing ? .constant(1, reason) : .unknown
+        }
+        if name == "bool" {
+            return .unknown
+        }
+        if series.isNothing {
+            return ["scalar", "vector"].contains(name) ? .unknown : series
+        }
+
         return series.value == 0 && keepsZero.contains(name) ? series : .unknown
     }
 
     private static func combine(_ sign: String, _ left: Outcome, _ right: Outcome) -> Outcome {
         switch sign {
         case "or":
-            if left.isNothing { return right }
-            if case .constant = left { return left }
+            if left.isNothing {
+                return right
+            }
+            if case .constant = left {
+                return left
+            }
             return right.isNothing ? left : .unknown
-        case "unless": return left.isNothing || right.isNothing ? left : .unknown
-        case "and": return left.isNothing ? left : right.isNothing ? right : .unknown
-        default: break
+        case "unless":
+            return left.isNothing || right.isNothing ? left : .unknown
+        case "and":
+            return left.isNothing ? left : right.isNothing ? right : .unknown
+        default:
+            break
         }
-        if left.isNothing { return left }
-        if right.isNothing { return right }
-        guard PromQL.comparisons.contains(sign), let a = left.value, let b = right.value,
+
+        if left.isNothing {
+            return left
+        }
+        if right.isNothing {
+            return right
+        }
+
+        guard PromQL.comparisons.contains(sign),
+            let a = left.value,
+            let b = right.value,
             let reason = left.reason ?? right.reason
-        else { return .unknown }
+        else {
+            return .unknown
+        }
+
         return holds(a, sign, b) ? .constant(a, reason) : .nothing(reason)
     }
 
@@ -185,36 +261,59 @@ package struct RuleLint {
 
     private func outcome(of selector: PromQL.Selector) -> Outcome {
         guard let name = selector.metric else { return .unknown }
-        if let recording = recorded[name] { return recording.outcome }
+
+        if let recording = recorded[name] {
+            return recording.outcome
+        }
+
         let isOfConsul = name.hasPrefix("consul_")
         if let job = selector.job, isOfConsul || name == "up", scraping.lacks(job) {
             let names = scraping.jobs.map { GoQuote.quote($0.name) }.joined(separator: " or ")
             return .nothing("Prometheus has no job \(GoQuote.quote(job)); Consul's is \(names)")
         }
+
         guard isOfConsul else { return .unknown }
+
         let isExported = vocabulary.exporterMetric(name) != nil
         // One name is in both vocabularies: consul_raft_peers.
-        if let metric = vocabulary.agentMetric(name), !isExported || scraping.hasAgents && scraping.hidesHostname {
+        if let metric = vocabulary.agentMetric(name),
+            !isExported || scraping.hasAgents && scraping.hidesHostname
+        {
             guard scraping.hasAgents else {
                 return .nothing("\(name) comes from Consul's agents, which Prometheus does not scrape")
             }
+
             let isSummary = metric.kind == .summary && !metric.hasPart(name)
             if let flaw = flaw(of: selector, named: name, labels: metric.labels, isSummary: isSummary) {
                 return .nothing(flaw)
             }
-            if metric.kind != .gauge || scraping.hidesHostname { return .unknown }
+            if metric.kind != .gauge || scraping.hidesHostname {
+                return .unknown
+            }
+
             let reason = "without telemetry.disable_hostname: agents put their host name into the names of gauges"
             return metric.beginning != .use
-                ? .constant(0, "\(name) is always 0 \(reason)") : .nothing("\(name) does not exist \(reason)")
+                ? .constant(0, "\(name) is always 0 \(reason)")
+                : .nothing("\(name) does not exist \(reason)")
         }
+
         if let metric = vocabulary.exporterMetric(name) {
             guard scraping.hasExporter else {
                 return .nothing("\(name) comes from consul_exporter, not from the scraped agents")
             }
-            return flaw(of: selector, named: name, labels: metric.labels, isSummary: false).map { .nothing($0) }
-                ?? .unknown
+
+            return flaw(
+                of: selector,
+                named: name,
+                labels: metric.labels,
+                isSummary: false
+            ).map { .nothing($0) } ?? .unknown
         }
-        if !scraping.hidesHostname, vocabulary.isGaugeOfHost(name) { return .unknown }
+
+        if !scraping.hidesHostname, vocabulary.isGaugeOfHost(name) {
+            return .unknown
+        }
+
         let nearest = vocabulary.nearest(to: name).map { "; use \($0)" } ?? ""
         let place =
             vocabulary.isOfOtherRelease(name) ? "does not exist in Consul \(vocabulary.release)" : "exists nowhere"
@@ -222,21 +321,35 @@ package struct RuleLint {
     }
 
     /// Why no series of a metric matches; nil if one can.
-    private func flaw(of selector: PromQL.Selector, named name: String, labels: [String]?, isSummary: Bool) -> String? {
+    private func flaw(
+        of selector: PromQL.Selector,
+        named name: String,
+        labels: [String]?,
+        isSummary: Bool
+    ) -> String? {
         let known = self.labels(of: selector)
         for matcher in selector.matchers where matcher.needsValue {
-            if let flaw = known.flaw(matcher.label) { return flaw }
+            if let flaw = known.flaw(matcher.label) {
+                return flaw
+            }
+
             guard matcher.sign == "=" else { continue }
+
             let values: [String]
             switch matcher.label {
             case "quantile" where isSummary: values = ["0.5", "0.9", "0.99"]
             case "status" where labels?.contains("status") ?? false: values = ExporterMetric.statuses
             default: continue
             }
-            if values.contains(matcher.value) { continue }
+
+            if values.contains(matcher.value) {
+                continue
+            }
+
             let words = values.dropLast().joined(separator: ", ") + " or " + (values.last ?? "")
             return "the label \(matcher.label) of \(name) is \(words), never \(GoQuote.quote(matcher.value))"
         }
+
         return nil
     }
 
@@ -249,6 +362,7 @@ package struct RuleLint {
         case (.number, _): metric = right
         default: return nil
         }
+
         return counter(in: metric).map {
             "\($0) counts since the agent's start, so no fixed number fits; compare increase(\($0)[5m])"
         }
@@ -265,13 +379,17 @@ package struct RuleLint {
         switch query.form {
         case .selector(let selector):
             guard let name = selector.metric else { return nil }
-            if let recording = recorded[name] { return recording.counter }
+            if let recording = recorded[name] {
+                return recording.counter
+            }
             guard let metric = vocabulary.agentMetric(name) else { return nil }
             return metric.kind == .counter || metric.hasPart(name) ? name : nil
         case .call(let function, let arguments) where Self.keepsCounter.contains(function):
             return arguments.lazy.compactMap(counter).first
-        case .binary("or", let left, let right): return counter(in: left) ?? counter(in: right)
-        case .number, .text, .call, .binary: return nil
+        case .binary("or", let left, let right):
+            return counter(in: left) ?? counter(in: right)
+        case .number, .text, .call, .binary:
+            return nil
         }
     }
 
@@ -282,6 +400,7 @@ package struct RuleLint {
             let advice = metric.kind == .summary ? "; use \(name){quantile=\"0.99\"}" : ""
             return "histogram_quantile needs buckets, but \(name) is a \(metric.kind.rawValue)\(advice)"
         }
+
         return nil
     }
 }
@@ -307,56 +426,93 @@ extension RuleLint {
         switch query.form {
         case .selector(let selector):
             guard let name = selector.metric else { return nil }
-            if let recording = recorded[name] { return selector.matchers.isEmpty ? recording.emptySeries : nil }
-            guard let metric = vocabulary.agentMetric(name), metric.kind == .gauge, metric.beginning != .use else {
+
+            if let recording = recorded[name] {
+                return selector.matchers.isEmpty ? recording.emptySeries : nil
+            }
+
+            guard let metric = vocabulary.agentMetric(name),
+                metric.kind == .gauge,
+                metric.beginning != .use
+            else {
                 return nil
             }
-            if let reason = unsetGauge(metric, selector, named: name) { return reason }
+
+            if let reason = unsetGauge(metric, selector, named: name) {
+                return reason
+            }
+
             guard
                 // Certificates have no 0 there, but NaN.
-                !metric.name.hasSuffix(".expiry"), let label = metric.labels.first,
+                !metric.name.hasSuffix(".expiry"),
+                let label = metric.labels.first,
                 !selector.matchers.contains(where: { $0.needsOne(of: metric.labels) })
-            else { return nil }
+            else {
+                return nil
+            }
+
             return "besides its values, \(name) has a series without the label \(label) that is always 0; "
                 + "use \(name){\(label)!=\"\"}"
         case .call(let function, let arguments) where Self.keepsEmptySeries.contains(function):
             return arguments.lazy.compactMap(emptySeries).first
-        case .binary("or", let left, let right): return emptySeries(in: left) ?? emptySeries(in: right)
-        case .number, .text, .call, .binary: return nil
+        case .binary("or", let left, let right):
+            return emptySeries(in: left) ?? emptySeries(in: right)
+        case .number, .text, .call, .binary:
+            return nil
         }
     }
 
     /// Describes the agents on which a gauge stays 0 because they never set it; nil if there are none, or if the
     /// selector may leave them out.
-    private func unsetGauge(_ metric: Metric, _ selector: PromQL.Selector, named name: String) -> String? {
+    private func unsetGauge(
+        _ metric: Metric,
+        _ selector: PromQL.Selector,
+        named name: String
+    ) -> String? {
         guard !selector.matchers.contains(where: { $0.label == "instance" }) else { return nil }
+
         if metric.name == "agent.tls.cert.expiry" {
             return "\(name) is 0 on agents without a TLS certificate; compare (\(name) > 0)"
         }
+
         guard metric.scope == .leader, metric.labels.isEmpty else { return nil }
+
         if metric.name.hasPrefix("leader.replication.") {
             return "\(name) is 0 on every agent but the leader of a secondary datacenter; "
                 + "compare max(\(name)) of that datacenter"
         }
+
         return "\(name) is 0 on agents that have never led; compare max(\(name))"
     }
 
-    func recordedLabels(_ name: String) -> SeriesLabels? { recorded[name]?.labels }
+    func recordedLabels(_ name: String) -> SeriesLabels? {
+        recorded[name]?.labels
+    }
 
     /// Explains a metric that no rule records, although one records a similar name.
     private func misspelling(of selector: PromQL.Selector) -> String? {
-        guard let name = selector.metric, name.contains(":"), recorded[name] == nil,
+        guard let name = selector.metric,
+            name.contains(":"),
+            recorded[name] == nil,
             let near = NearestWord.to(name, among: recorded.keys.sorted())
-        else { return nil }
+        else {
+            return nil
+        }
+
         // Names such as errors:rate1m and errors:rate5m differ on purpose.
-        if name.filter({ !$0.isNumber }) == near.filter({ !$0.isNumber }) { return nil }
+        if name.filter({ !$0.isNumber }) == near.filter({ !$0.isNumber }) {
+            return nil
+        }
+
         return "no rule here records \(name); did you mean \(near)?"
     }
 }
 
 extension PromQL.Matcher {
     /// True if only series with one of these labels match.
-    fileprivate func needsOne(of labels: [String]) -> Bool { labels.contains(label) && needsValue }
+    fileprivate func needsOne(of labels: [String]) -> Bool {
+        labels.contains(label) && needsValue
+    }
 
     /// True if only series with this label match.
     fileprivate var needsValue: Bool { sign.hasPrefix("!") == value.isEmpty && value != ".*" }
@@ -364,5 +520,7 @@ extension PromQL.Matcher {
 
 extension Metric {
     /// True if this is the name of a summary's sum or count, which are counters.
-    func hasPart(_ name: String) -> Bool { kind == .summary && (name.hasSuffix("_sum") || name.hasSuffix("_count")) }
+    func hasPart(_ name: String) -> Bool {
+        kind == .summary && (name.hasSuffix("_sum") || name.hasSuffix("_count"))
+    }
 }

@@ -17,6 +17,7 @@ struct RuleSource {
         let lines = text.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
         var sources: [RuleSource] = []
         var hasResources = false
+
         do throws(LocatedDocument.Failure) {
             for document in try LocatedDocument.documents(parsingYAML: text) {
                 if document.value["kind"] == nil {
@@ -26,20 +27,33 @@ struct RuleSource {
                     sources += try inResource(document.value, at: "", of: document, lines: lines)
                 }
             }
-        } catch { throw SettingError("\(name):\(error)") }
+        } catch {
+            throw SettingError("\(name):\(error)")
+        }
+
         guard sources.isEmpty else { return sources }
+
         let reason = hasResources ? "no PrometheusRule or ConfigMap has rules" : "a rule file begins with groups:"
         throw SettingError("\(name):1:1: \(reason)")
     }
 
     /// - Parameter prefix: the resource's path in the document, with a dot at its end unless it is empty.
     private static func inResource(
-        _ resource: JSONValue, at prefix: String, of document: LocatedDocument, lines: [ArraySlice<UInt8>]
+        _ resource: JSONValue,
+        at prefix: String,
+        of document: LocatedDocument,
+        lines: [ArraySlice<UInt8>]
     ) throws(LocatedDocument.Failure) -> [RuleSource] {
         var sources: [RuleSource] = []
         switch resource.text("kind") {
         case "PrometheusRule":
-            sources.append(RuleSource(document: document, content: resource["spec"] ?? .null, path: prefix + "spec"))
+            sources.append(
+                RuleSource(
+                    document: document,
+                    content: resource["spec"] ?? .null,
+                    path: prefix + "spec"
+                )
+            )
         case "ConfigMap":
             for (key, value) in resource["data"]?.members ?? [] where isRuleFile(value.text) {
                 let embedded = try document.embeddedYAML(value.text, at: "\(prefix)data.\(key)", lines: lines)
@@ -47,10 +61,17 @@ struct RuleSource {
             }
         case "List":
             for (number, item) in resource.list("items").enumerated() {
-                sources += try inResource(item, at: "\(prefix)items[\(number)].", of: document, lines: lines)
+                sources += try inResource(
+                    item,
+                    at: "\(prefix)items[\(number)].",
+                    of: document,
+                    lines: lines
+                )
             }
-        default: break
+        default:
+            break
         }
+
         return sources
     }
 

@@ -10,7 +10,9 @@ package struct Scraping: Sendable {
     }
 
     struct Job: Sendable {
-        enum Kind: Sendable { case servers, clients, agents, exporter }
+        enum Kind: Sendable {
+            case servers, clients, agents, exporter
+        }
 
         let name: String
         let kind: Kind
@@ -40,7 +42,12 @@ package struct Scraping: Sendable {
     ///   - job: the name of the job that scrapes the agents.
     ///   - hasClients: true if it scrapes client agents, too, not only servers.
     ///   - hasExporter: true if Prometheus also scrapes consul_exporter.
-    package init(job: String? = nil, hasClients: Bool = false, hasExporter: Bool = false, hidesHostname: Bool = false) {
+    package init(
+        job: String? = nil,
+        hasClients: Bool = false,
+        hasExporter: Bool = false,
+        hidesHostname: Bool = false
+    ) {
         let agents = Job(name: job ?? "consul", kind: hasClients ? .agents : .servers)
         jobs = [agents] + (hasExporter ? [Job(name: "consul_exporter", kind: .exporter)] : [])
         assumesNames = job == nil
@@ -53,7 +60,9 @@ package struct Scraping: Sendable {
     /// Returns true if Prometheus surely has no such job. Without its configuration, that is known only of jobs that
     /// scrape Consul, so the name has to contain "consul".
     func lacks(_ job: String) -> Bool {
-        if let allNames { return !allNames.contains(job) }
+        if let allNames {
+            return !allNames.contains(job)
+        }
         return !assumesNames && job.lowercased().contains("consul") && !jobs.contains { $0.name == job }
     }
 
@@ -75,8 +84,10 @@ extension Scraping: CustomStringConvertible {
                 case .agents: "the agents"
                 case .exporter: "consul_exporter"
                 }
+
             return "\(what) as job=\(GoQuote.quote(job.name))"
         }
+
         let without = unused.isEmpty ? "" : "\nWithout effect here: " + unused.joined(separator: ", ")
         return "Scraped every \(AlertReport.text(interval)): " + jobs.joined(separator: ", ") + without
     }
@@ -99,7 +110,9 @@ extension Scraping {
     /// - Throws: `SettingError` with the place: `prometheus.yml:9:5: ...`.
     package init(parsing text: [UInt8], name: String) throws(SettingError) {
         let document = try LocatedDocument(ofPrometheus: text, name: name)
-        do throws(SettingError) { try self.init(document.value) } catch {
+        do throws(SettingError) {
+            try self.init(document.value)
+        } catch {
             throw SettingError("\(name):\(document.locate(error))")
         }
     }
@@ -110,21 +123,26 @@ extension Scraping {
         for (number, configuration) in configurations.enumerated() {
             let place = "scrape_configs[\(number)]"
             guard let kind = Self.kind(of: configuration, after: jobs) else { continue }
+
             let targets = try Self.targets(configuration, place)
             let job = Job(name: configuration.text("job_name"), kind: kind, targets: targets)
             if jobs.isEmpty {
                 let general = try Self.interval("scrape_interval", in: file["global"], "global")
                 interval = try Self.interval("scrape_interval", in: configuration, place) ?? general ?? .seconds(60)
             }
+
             jobs.append(job)
             targetLabels.add(job.targets.flatMap(\.labels).map(\.name), configuration)
             unused += Self.relabelling.filter { configuration[$0] != nil }.map { "\($0) of the job \(job.name)" }
         }
+
         if jobs.isEmpty {
             throw SettingError(
                 "no job scrapes Consul's agents (metrics_path: \(Self.agentPath)) or consul_exporter",
-                field: "scrape_configs")
+                field: "scrape_configs"
+            )
         }
+
         self.jobs = jobs
         targetLabels.add((file["global"]?["external_labels"]?.members ?? []).map(\.name))
         allNames = configurations.map { $0.text("job_name") }
@@ -136,9 +154,12 @@ extension Scraping {
         let path = configuration.text("metrics_path")
         if path == agentPath {
             let isForClients = configuration.text("job_name").lowercased().contains("client")
-            if isForClients || jobs.contains(where: { $0.kind == .servers || $0.kind == .agents }) { return .clients }
+            if isForClients || jobs.contains(where: { $0.kind == .servers || $0.kind == .agents }) {
+                return .clients
+            }
             return configuration["static_configs"] == nil ? .servers : .agents
         }
+
         let name = configuration.text("job_name").lowercased()
         let addresses = configuration.list("static_configs").flatMap { $0.list("targets") }.map(\.text)
         let isExporter =
@@ -147,28 +168,46 @@ extension Scraping {
         return isExporter ? .exporter : nil
     }
 
-    private static func targets(_ configuration: JSONValue, _ place: String) throws(SettingError) -> [Target] {
+    private static func targets(
+        _ configuration: JSONValue,
+        _ place: String
+    ) throws(SettingError) -> [Target] {
         var targets: [Target] = []
         for (number, group) in configuration.list("static_configs").enumerated() {
             let labels = (group["labels"]?.members ?? []).map { (name: $0.name, value: $0.value.text) }
             for (name, _) in labels where !name.utf8.allSatisfy({ $0.isLabelCharacter }) || name.isEmpty {
-                throw SettingError("not a name for a label", field: "\(place).static_configs[\(number)].labels.\(name)")
+                throw SettingError(
+                    "not a name for a label",
+                    field: "\(place).static_configs[\(number)].labels.\(name)"
+                )
             }
+
             targets += group.list("targets").map { Target(instance: $0.text, labels: labels) }
         }
+
         if targets.count > mostTargets {
-            throw SettingError("a simulation can have at most \(mostTargets) targets", field: place + ".static_configs")
+            throw SettingError(
+                "a simulation can have at most \(mostTargets) targets",
+                field: place + ".static_configs"
+            )
         }
+
         return targets
     }
 
-    private static func interval(_ name: String, in settings: JSONValue?, _ place: String) throws(SettingError)
-        -> Duration?
-    {
+    private static func interval(
+        _ name: String,
+        in settings: JSONValue?,
+        _ place: String
+    ) throws(SettingError) -> Duration? {
         guard let value = settings?[name] else { return nil }
         guard let interval = PromQLToken.duration(value.text), limits.contains(interval) else {
-            throw SettingError("must be a duration from 1s to 5m, not \(value.text)", field: "\(place).\(name)")
+            throw SettingError(
+                "must be a duration from 1s to 5m, not \(value.text)",
+                field: "\(place).\(name)"
+            )
         }
+
         return interval
     }
 
@@ -181,19 +220,27 @@ extension TargetLabels {
     fileprivate mutating func add(_ names: [String], _ job: JSONValue = .null) {
         let steps = job.list("relabel_configs") + job.list("metric_relabel_configs")
         configured = (configured ?? []).union(names + steps.map { $0.text("target_label") })
-        if steps.contains(where: { $0.text("action") == "labelmap" }) { hasOthers = true }
+        if steps.contains(where: { $0.text("action") == "labelmap" }) {
+            hasOthers = true
+        }
     }
 }
 
 extension UInt8 {
-    fileprivate var isLabelCharacter: Bool { (self | 0x20) &- 0x61 < 26 || self &- 0x30 < 10 || self == 0x5f }
+    fileprivate var isLabelCharacter: Bool {
+        (self | 0x20) &- 0x61 < 26 || self &- 0x30 < 10 || self == 0x5f
+    }
 }
 
 extension LocatedDocument {
     /// Reads a file of Prometheus, in YAML.
     init(ofPrometheus text: [UInt8], name: String) throws(SettingError) {
         try Self.checkSize(of: text, name: name)
-        do throws(Failure) { try self.init(parsingYAML: text) } catch { throw SettingError("\(name):\(error)") }
+        do throws(Failure) {
+            try self.init(parsingYAML: text)
+        } catch {
+            throw SettingError("\(name):\(error)")
+        }
     }
 
     static func checkSize(of text: [UInt8], name: String) throws(SettingError) {
@@ -254,10 +301,11 @@ final class ScrapeLog {
 
     private static func targets(of job: Scraping.Job, on testbed: Testbed, token: String) -> [Target] {
         // Each datacenter has a Prometheus of its own, as in production. This one belongs to the first.
-        let own = testbed.agents.indices.filter { testbed.agents[$0].datacenter == testbed.agents[0].datacenter }
-        let (servers, clients) = (
-            own.filter { testbed.agents[$0].isServer }, own.filter { !testbed.agents[$0].isServer }
-        )
+        let own = testbed.agents.indices.filter {
+            testbed.agents[$0].datacenter == testbed.agents[0].datacenter
+        }
+        let servers = own.filter { testbed.agents[$0].isServer }
+        let clients = own.filter { !testbed.agents[$0].isServer }
         let agents =
             switch job.kind {
             case .servers: servers
@@ -265,30 +313,45 @@ final class ScrapeLog {
             case .agents: servers + clients
             case .exporter: Array(testbed.agents(for: nil).prefix(max(1, job.targets.count)))
             }
+
         let port = job.kind == .exporter ? 9107 : 8500
         let targets =
             job.targets.isEmpty
-            ? agents.map { Scraping.Target(instance: "\(testbed.agents[$0].name):\(port)") } : job.targets
+            ? agents.map { Scraping.Target(instance: "\(testbed.agents[$0].name):\(port)") }
+            : job.targets
+
         return zip(agents, targets).map { agent, target in
             guard job.kind == .exporter else {
-                return Target(target, of: job.name, path: "/v1/agent/metrics?format=prometheus", agent: agent)
+                return Target(
+                    target,
+                    of: job.name,
+                    path: "/v1/agent/metrics?format=prometheus",
+                    agent: agent
+                )
             }
+
             let query = "agent=\(testbed.agents[agent].name)" + (token.isEmpty ? "" : "&token=" + token)
             return Target(target, of: job.name, path: "/sim/v1/exporter/metrics?" + query, agent: nil)
         }
     }
 
-    func end() { isOver = true }
+    func end() {
+        isOver = true
+    }
 
     private func scrape() {
         guard !isOver else { return }
+
         let number = count
         count += 1
+
         for (index, target) in targets.enumerated() {
             testbed.send("GET", target.path, token: plan.token, to: target.agent, within: patience) {
-                [weak self] answer in self?.note(answer.status == 200 ? answer.text : nil, of: index, at: number)
+                [weak self] answer in
+                self?.note(answer.status == 200 ? answer.text : nil, of: index, at: number)
             }
         }
+
         testbed.after(plan.scraping.interval) { [weak self] in self?.scrape() }
     }
 
@@ -300,16 +363,31 @@ final class ScrapeLog {
             found.insert(name)
             series[name, default: [:]][number] = value
         }
+
         for line in (text ?? "").utf8.split(separator: UInt8(ascii: "\n")) where line.first != UInt8(ascii: "#") {
             guard let end = line.lastIndex(of: .space) else { continue }
+
             let name = line.prefix { $0 != .space && $0 != UInt8(ascii: "{") }
-            if let metrics = plan.metrics, !metrics.contains(String(Substring(name))) { continue }
+            if let metrics = plan.metrics, !metrics.contains(String(Substring(name))) {
+                continue
+            }
+
             var own = String(Substring(line[name.endIndex..<end].dropFirst().dropLast()))
-            for label in targets[index].names { own.renameLabel(label, to: "exported_" + label) }
+            for label in targets[index].names {
+                own.renameLabel(label, to: "exported_" + label)
+            }
+
             let separator = own.isEmpty ? "" : ","
-            add("\(Substring(name)){\(own)\(separator)\(labels)}", String(Substring(line[end...].dropFirst())))
+            add(
+                "\(Substring(name)){\(own)\(separator)\(labels)}",
+                String(Substring(line[end...].dropFirst()))
+            )
         }
-        for name in latest[index].subtracting(found) { series[name]?[number] = "stale" }
+
+        for name in latest[index].subtracting(found) {
+            series[name]?[number] = "stale"
+        }
+
         latest[index] = found
         series["up{\(labels)}", default: [:]][number] = text == nil ? "0" : "1"
     }
@@ -321,7 +399,8 @@ final class ScrapeLog {
                 let values = series[name] ?? [:]
                 let texts = (0...(values.keys.max() ?? 0)).map { values[$0] ?? "_" }
                 return ["series": .string(name), "values": .string(texts.joined(separator: " "))]
-            })
+            }
+        )
     }
 }
 
@@ -329,9 +408,15 @@ extension String {
     /// Renames a label in `a="1",b="2"`. Quotes in values are escaped, so they can't look like a label.
     fileprivate mutating func renameLabel(_ name: String, to new: String) {
         let parts = split(separator: ",\(name)=\"", omittingEmptySubsequences: false)
-        if parts.count > 1 { self = parts.joined(separator: ",\(new)=\"") }
-        if hasPrefix(name + "=\"") { self = new + dropFirst(name.count) }
+        if parts.count > 1 {
+            self = parts.joined(separator: ",\(new)=\"")
+        }
+        if hasPrefix(name + "=\"") {
+            self = new + dropFirst(name.count)
+        }
     }
 }
 
-extension UInt8 { fileprivate static let space = UInt8(ascii: " ") }
+extension UInt8 {
+    fileprivate static let space = UInt8(ascii: " ")
+}

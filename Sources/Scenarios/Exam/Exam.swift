@@ -40,65 +40,105 @@ public struct Exam: Sendable {
     private let program: Program
 
     /// The built-in situations.
-    public static var situations: [Scenario] { Scenario.situationNames.compactMap { try? Scenario(named: $0) } }
+    public static var situations: [Scenario] {
+        Scenario.situationNames.compactMap { try? Scenario(named: $0) }
+    }
 
     /// Prepares the exam of a command, which finds Consul through `CONSUL_HTTP_ADDR` and `CONSUL_DNS_ADDR`.
     ///
     /// The environment variable `EXAM_PORT` has a free port, and the nine ports above it are free, too.
     /// `EXAM_SITUATION` is the name of the situation.
     public init(command: [String]) {
-        (name, program) = (command.map(ScenarioRun.quoted).joined(separator: " "), .command(command))
+        name = command.map(ScenarioRun.quoted).joined(separator: " ")
+        program = .command(command)
     }
 
     /// Prepares the exam of code in this process. It gets the agent to talk to, and is cancelled at the end of each
     /// situation.
-    public init(of name: String, _ program: @escaping @Sendable (FakeConsul.AgentInfo) async throws -> Void) {
-        (self.name, self.program) = (name, .task(program))
+    public init(
+        of name: String,
+        _ program: @escaping @Sendable (FakeConsul.AgentInfo) async throws -> Void
+    ) {
+        self.name = name
+        self.program = .task(program)
     }
 
     /// Plays all situations, and judges the program.
     ///
     /// - Parameter progress: called after each situation, with its result.
     /// - Throws: `FakeConsul.StartError` if the configuration is invalid, `CancellationError` if the task is cancelled.
-    public func run(progress: @escaping @Sendable (ExamReport.Situation) -> Void = { _ in }) async throws -> ExamReport
-    {
-        let clock = ContinuousClock(), start = clock.now
+    public func run(
+        progress: @escaping @Sendable (ExamReport.Situation) -> Void = { _ in }
+    ) async throws -> ExamReport {
+        let clock = ContinuousClock()
+        let start = clock.now
         let results = try await withThrowingTaskGroup(of: (Int, ExamReport.Situation).self) { group in
             var results: [Int: ExamReport.Situation] = [:]
             for (number, situation) in situations.enumerated() {
-                if number >= max(1, jobs), let (done, result) = try await group.next() { results[done] = result }
+                if number >= max(1, jobs), let (done, result) = try await group.next() {
+                    results[done] = result
+                }
+
                 group.addTask {
                     let result = try await play(situation, number)
                     progress(result)
                     return (number, result)
                 }
             }
-            for try await (done, result) in group { results[done] = result }
+
+            for try await (done, result) in group {
+                results[done] = result
+            }
+
             return situations.indices.compactMap { results[$0] }
         }
+
         try Task.checkCancellation()
         return ExamReport(program: name, situations: results, lasted: clock.now - start)
     }
 
     private func play(_ situation: Scenario, _ number: Int) async throws -> ExamReport.Situation {
         let consul = try await FakeConsul.start(
-            servers: situation.servers, clients: situation.clients, configuration: configuration,
-            seed: UInt64(number + 1), consulVersion: consulVersion ?? situation.consulVersion)
+            servers: situation.servers,
+            clients: situation.clients,
+            configuration: configuration,
+            seed: UInt64(number + 1),
+            consulVersion: consulVersion ?? situation.consulVersion
+        )
+
         let agent = consul.agents.first { !$0.isServer } ?? consul.agents[0]
         let isCancelled = Locked(false)
         let result: ExamReport.Situation? = await withTaskCancellationHandler {
             await consul.direct { testbed, launcher, done in
                 let sitting = Sitting(
-                    exam: self, situation: situation.title, agent: agent, testbed: testbed, launcher: launcher,
-                    isCancelled: isCancelled)
+                    exam: self,
+                    situation: situation.title,
+                    agent: agent,
+                    testbed: testbed,
+                    launcher: launcher,
+                    isCancelled: isCancelled
+                )
+
                 sitting.prepare { refusal in
-                    let examination = SituationRun(situation, on: testbed, rules, sitting.candidate, finish: done)
-                    if let refusal { examination.fail(refusal) } else { examination.begin() }
+                    let examination = SituationRun(
+                        situation,
+                        on: testbed,
+                        rules,
+                        sitting.candidate,
+                        finish: done
+                    )
+
+                    if let refusal {
+                        examination.fail(refusal)
+                    } else {
+                        examination.begin()
+                    }
                 }
             }
         } onCancel: {
             isCancelled { $0 = true }
         }
+
         await consul.stop()
         guard let result else { throw CancellationError() }
         return result
@@ -121,23 +161,34 @@ public struct Exam: Sendable {
 
         /// Fills Consul. The closure gets a reason if that failed.
         func prepare(_ done: @escaping (String?) -> Void) {
-            if exam.setup.isEmpty { return done(nil) }
+            if exam.setup.isEmpty {
+                return done(nil)
+            }
+
             var done: ((String?) -> Void)? = done
             let command = ["/bin/sh", "-c", exam.setup]
             launcher.start(command, with: variables, limit: Self.longestSetup) { status, output in
                 done.take()?(status == 0 ? nil : "the set-up failed with status \(status): \(output)")
             }
+
             func watch() {
-                if done == nil { return }
-                if isCancelled({ $0 }) { done.take()?("the exam was interrupted") }
+                if done == nil {
+                    return
+                }
+                if isCancelled({ $0 }) {
+                    done.take()?("the exam was interrupted")
+                }
+
                 testbed.after(.milliseconds(250), watch)
             }
+
             watch()
         }
 
         var candidate: SituationRun.Candidate {
             var candidate = SituationRun.Candidate(peace: exam.peace)
             candidate.isCancelled = { isCancelled { $0 } }
+
             switch exam.program {
             case .command(let command):
                 candidate.start = { launcher.start(command, with: variables, ended: $0) }
@@ -151,14 +202,20 @@ public struct Exam: Sendable {
                         do {
                             try await body(agent)
                             ending(0, "")
-                        } catch { if !Task.isCancelled { ending(1, "\(error)") } }
+                        } catch {
+                            if !Task.isCancelled {
+                                ending(1, "\(error)")
+                            }
+                        }
                     }
                 }
+
                 candidate.end = { done in
                     task?.cancel()
                     launcher.endAll(done)
                 }
             }
+
             if !exam.state.isEmpty {
                 candidate.ask = { answer in
                     let command = ["/bin/sh", "-c", exam.state]
@@ -167,6 +224,7 @@ public struct Exam: Sendable {
                     }
                 }
             }
+
             return candidate
         }
     }
@@ -181,10 +239,14 @@ extension ExamReport {
     ///   - situations: what happens to Consul. Default: all built-in situations.
     /// - Throws: `SettingError` if a situation cannot be played.
     public init(
-        examining load: Load, services: [String] = ["web", "api"], in situations: [Scenario] = Exam.situations,
-        rules: [ExamRule] = ExamRule.all, seed: UInt64 = 1
+        examining load: Load,
+        services: [String] = ["web", "api"],
+        in situations: [Scenario] = Exam.situations,
+        rules: [ExamRule] = ExamRule.all,
+        seed: UInt64 = 1
     ) throws(SettingError) {
-        let clock = ContinuousClock(), start = clock.now
+        let clock = ContinuousClock()
+        let start = clock.now
         var results: [Situation] = []
         for situation in situations {
             let testbed = try situation.makeTestbed(seed: seed)
@@ -196,6 +258,7 @@ extension ExamReport {
             guard let result else { throw SettingError("\(situation.title) does not end") }
             results.append(result)
         }
+
         self.init(program: load.name, situations: results, lasted: clock.now - start)
     }
 }
@@ -231,25 +294,50 @@ public struct ExamRule: Sendable {
 
     /// All rules, in the order in which reports name them. They are in `rules.hcl`.
     public static let all: [ExamRule] = {
-        let file = try? LocatedDocument(parsing: BuiltInFile.named("rules.hcl")?.content ?? [], lists: ["rule"])
+        let file = try? LocatedDocument(
+            parsing: BuiltInFile.named("rules.hcl")?.content ?? [],
+            lists: ["rule"]
+        )
+
         return (file?.value.list("rule") ?? []).compactMap { rule in
-            guard let measure = measurements[rule.text("name")], let weak = Double(rule.text("weak")),
+            guard let measure = measurements[rule.text("name")],
+                let weak = Double(rule.text("weak")),
                 let bad = Double(rule.text("bad"))
-            else { return nil }
+            else {
+                return nil
+            }
+
             return ExamRule(
-                name: rule.text("name"), measures: rule.text("measures"), why: rule.text("why"),
-                advice: rule.text("advice"), weak: weak, bad: bad, measure: measure)
+                name: rule.text("name"),
+                measures: rule.text("measures"),
+                why: rule.text("why"),
+                advice: rule.text("advice"),
+                weak: weak,
+                bad: bad,
+                measure: measure
+            )
         }
     }()
 
     private static let measurements: [String: @Sendable (Observations) -> Measurement?] = [
-        "exits": \.exit, "no back-off": \.retries, "no timeout": \.patience,
-        "ignores an index that goes back": \.lostIndex, "keeps a lost lock": \.lostLock,
-        "registers once": \.registration, "recovers slowly": \.recovery, "forgets its state": \.memory,
-        "stops at one failure": \.newsDelay, "trusts dead instances": \.lossDelay, "is refused in peace": \.refusals,
-        "asks too often": \.load, "calls dead instances": \.farewell, "calls one instance only": \.preference,
-        "forgets instances that return": \.comeback, "waits for a silent instance": \.patienceWithInstances,
-        "tries no other instance": \.secondTries, "fails in deployments": \.silence,
+        "exits": \.exit,
+        "no back-off": \.retries,
+        "no timeout": \.patience,
+        "ignores an index that goes back": \.lostIndex,
+        "keeps a lost lock": \.lostLock,
+        "registers once": \.registration,
+        "recovers slowly": \.recovery,
+        "forgets its state": \.memory,
+        "stops at one failure": \.newsDelay,
+        "trusts dead instances": \.lossDelay,
+        "is refused in peace": \.refusals,
+        "asks too often": \.load,
+        "calls dead instances": \.farewell,
+        "calls one instance only": \.preference,
+        "forgets instances that return": \.comeback,
+        "waits for a silent instance": \.patienceWithInstances,
+        "tries no other instance": \.secondTries,
+        "fails in deployments": \.silence,
     ]
 }
 
@@ -267,10 +355,14 @@ extension ExamRule {
 
         static let forms: [Form<Self>] = [
             Form(
-                "rule", "Changes a rule", .text("name", "The rule's name."),
-                limit("weak", "Above this number a program is weak."), limit("bad", "Above this number it is bad."),
+                "rule",
+                "Changes a rule",
+                .text("name", "The rule's name."),
+                limit("weak", "Above this number a program is weak."),
+                limit("bad", "Above this number it is bad."),
                 .flag("off", "True if the rule does not count."),
-                make: { Change(name: $0, weak: $1, bad: $2, isOff: $3) })
+                make: { Change(name: $0, weak: $1, bad: $2, isOff: $3) }
+            )
         ]
     }
 
@@ -279,8 +371,11 @@ extension ExamRule {
 
         static let forms: [Form<Self>] = [
             Form(
-                "rules", "Changes of rules", Field.list("rule", upTo: 100, "The changed rules."),
-                make: { File(changes: $0) })
+                "rules",
+                "Changes of rules",
+                Field.list("rule", upTo: 100, "The changed rules."),
+                make: { File(changes: $0) }
+            )
         ]
     }
 
@@ -291,7 +386,10 @@ extension ExamRule {
         let document: LocatedDocument
         do throws(LocatedDocument.Failure) {
             document = try LocatedDocument(parsing: Array(text.utf8), lists: ["rule"])
-        } catch { throw SettingError(error.description) }
+        } catch {
+            throw SettingError(error.description)
+        }
+
         var rules = all
         do throws(SettingError) {
             for (number, change) in try File(document.value, at: "").changes.enumerated() {
@@ -299,12 +397,17 @@ extension ExamRule {
                     let near = NearestWord.hint(for: change.name, among: all.map(\.name)) ?? ""
                     throw SettingError("no such rule\(near)", field: "rule[\(number)].name")
                 }
+
                 // A single changed limit moves the other one along.
                 let bad = change.bad ?? max(rules[index].bad, change.weak ?? 0)
-                (rules[index].weak, rules[index].bad) = (min(change.weak ?? rules[index].weak, bad), bad)
+                rules[index].weak = min(change.weak ?? rules[index].weak, bad)
+                rules[index].bad = bad
                 rules[index].isOff = change.isOff
             }
-        } catch { throw SettingError(document.locate(error).description) }
+        } catch {
+            throw SettingError(document.locate(error).description)
+        }
+
         return rules
     }
 }

@@ -7,7 +7,10 @@ public struct ExamReport: Sendable {
     public enum Verdict: String, Sendable, Comparable {
         case good, weak, bad
 
-        public static func < (a: Verdict, b: Verdict) -> Bool { a.rank < b.rank }
+        public static func < (a: Verdict, b: Verdict) -> Bool {
+            a.rank < b.rank
+        }
+
         private var rank: Int { self == .good ? 0 : self == .weak ? 1 : 2 }
     }
 
@@ -43,7 +46,9 @@ public struct ExamReport: Sendable {
 
         /// The program's behaviour in one line.
         public var words: String {
-            if let reason = failure ?? leftOut { return reason }
+            if let reason = failure ?? leftOut {
+                return reason
+            }
             // Good sides beside a bad one would only confuse.
             let words = findings.filter { $0.verdict == verdict }.map(\.words).filter { !$0.isEmpty }
             return words.isEmpty ? "goes on as before" : words.joined(separator: "; ")
@@ -66,15 +71,18 @@ public struct ExamReport: Sendable {
 
     /// The rules that the program breaks, the worst first. A program without flaws has none.
     public var flaws: [Flaw] {
-        ExamRule.all.compactMap { rule in
-            let found = situations.compactMap { situation in
-                situation.findings.first { $0.rule.name == rule.name && $0.verdict > .good }.map {
-                    (situation.name, $0)
+        ExamRule.all
+            .compactMap { rule in
+                let found = situations.compactMap { situation in
+                    situation.findings
+                        .first { $0.rule.name == rule.name && $0.verdict > .good }
+                        .map { (situation.name, $0) }
                 }
+
+                guard let worst = found.map(\.1.verdict).max() else { return nil }
+                return Flaw(rule: found[0].1.rule, verdict: worst, situations: found.map(\.0))
             }
-            guard let worst = found.map(\.1.verdict).max() else { return nil }
-            return Flaw(rule: found[0].1.rule, verdict: worst, situations: found.map(\.0))
-        }.worstFirst(by: \.verdict)
+            .worstFirst(by: \.verdict)
     }
 
     /// True if the program was examined everywhere, and is nowhere bad.
@@ -87,11 +95,15 @@ public struct ExamReport: Sendable {
 
     private static func situations(of baseline: String) throws(SettingError) -> [JSONValue] {
         let found = JSONValue.reading(Array(baseline.utf8))?["situations"]?.elements ?? []
-        if found.isEmpty { throw SettingError("this is no report of an exam in JSON") }
+        if found.isEmpty {
+            throw SettingError("this is no report of an exam in JSON")
+        }
         return found
     }
 
-    package static func check(baseline: String) throws(SettingError) { _ = try situations(of: baseline) }
+    package static func check(baseline: String) throws(SettingError) {
+        _ = try situations(of: baseline)
+    }
 
     /// Returns the situations whose verdict is worse than in an earlier report, or that do not concern the program any
     /// more.
@@ -110,7 +122,8 @@ public struct ExamReport: Sendable {
 extension Sequence {
     /// Returns the elements with the worst verdict first. Equal ones keep their order.
     func worstFirst(by verdict: KeyPath<Element, ExamReport.Verdict>) -> [Element] {
-        enumerated().sorted { ($1.element[keyPath: verdict], $0.offset) < ($0.element[keyPath: verdict], $1.offset) }
+        enumerated()
+            .sorted { ($1.element[keyPath: verdict], $0.offset) < ($0.element[keyPath: verdict], $1.offset) }
             .map(\.element)
     }
 }
@@ -124,19 +137,34 @@ extension ExamReport: CustomStringConvertible {
             let name = situation.name + String(repeating: " ", count: width - situation.name.count)
             return "\(name)  \(situation.verdict.rawValue)  \(situation.words)"
         }
-        for (title, reason) in [("Left out, as", \Situation.leftOut), ("Not examined, as", \Situation.failure)] {
-            let groups = Dictionary(grouping: situations.filter { $0[keyPath: reason] != nil }, by: \.words)
+
+        for (title, reason) in [
+            ("Left out, as", \Situation.leftOut),
+            ("Not examined, as", \Situation.failure),
+        ] {
+            let groups = Dictionary(
+                grouping: situations.filter { $0[keyPath: reason] != nil },
+                by: \.words
+            )
+
             for (reason, group) in groups.sorted(by: { $0.key < $1.key }) {
                 lines.append("\(title) \(reason): \(group.map(\.name).joined(separator: ", "))")
             }
         }
-        if let timing { lines.append("Clusters ran with \(timing).") }
+
+        if let timing {
+            lines.append("Clusters ran with \(timing).")
+        }
+
         for flaw in flaws {
             lines += [
-                "", "\(flaw.verdict.rawValue): \(flaw.rule.name) (\(flaw.situations.joined(separator: ", ")))",
-                "  \(flaw.rule.why)", "  \(flaw.rule.advice)",
+                "",
+                "\(flaw.verdict.rawValue): \(flaw.rule.name) (\(flaw.situations.joined(separator: ", ")))",
+                "  \(flaw.rule.why)",
+                "  \(flaw.rule.advice)",
             ]
         }
+
         let counts = [Verdict.good, .weak, .bad].map { verdict in
             "\(judged.count { $0.verdict == verdict }) \(verdict.rawValue)"
         }
@@ -150,42 +178,56 @@ extension ExamReport: CustomStringConvertible {
 
     public var junit: String {
         JUnit.xml(
-            "exam of \(program)", raftMultipliers: raftMultipliers,
+            "exam of \(program)",
+            raftMultipliers: raftMultipliers,
             situations.map { situation in
-                let details = situation.findings.filter { $0.verdict == .bad }.map {
-                    "\($0.rule.name): \($0.words)\n\($0.rule.why)\n\($0.rule.advice)"
-                }
+                let details = situation.findings
+                    .filter { $0.verdict == .bad }
+                    .map { "\($0.rule.name): \($0.words)\n\($0.rule.why)\n\($0.rule.advice)" }
                 let isFailure = situation.verdict == .bad || situation.failure != nil
                 let failure = isFailure ? (situation.words, details.joined(separator: "\n\n")) : nil
                 return (situation.name, failure, situation.leftOut)
-            })
+            }
+        )
     }
 
     private var value: JSONValue {
         let situations = situations.map { situation -> JSONValue in
             let findings = situation.findings.map { finding -> JSONValue in
                 [
-                    "rule": .string(finding.rule.name), "verdict": .string(finding.verdict.rawValue),
+                    "rule": .string(finding.rule.name),
+                    "verdict": .string(finding.verdict.rawValue),
                     "value": finding.value < .infinity ? .number("\((finding.value * 100).rounded() / 100)") : .null,
                     "words": .string(finding.words),
                 ]
             }
+
             return [
-                "name": .string(situation.name), "about": .string(situation.about),
+                "name": .string(situation.name),
+                "about": .string(situation.about),
                 "verdict": situation.isJudged ? .string(situation.verdict.rawValue) : .null,
-                "words": .string(situation.words), "findings": .array(findings), "run": situation.picture,
+                "words": .string(situation.words),
+                "findings": .array(findings),
+                "run": situation.picture,
             ]
         }
+
         let flaws = flaws.map { flaw -> JSONValue in
             [
-                "rule": .string(flaw.rule.name), "verdict": .string(flaw.verdict.rawValue),
-                "why": .string(flaw.rule.why), "advice": .string(flaw.rule.advice),
+                "rule": .string(flaw.rule.name),
+                "verdict": .string(flaw.verdict.rawValue),
+                "why": .string(flaw.rule.why),
+                "advice": .string(flaw.rule.advice),
                 "situations": .array(flaw.situations.map { .string($0) }),
             ]
         }
+
         return [
-            "program": .string(program), "seconds": .seconds(lasted), "timing": timing.map(JSONValue.string) ?? .null,
-            "flaws": .array(flaws), "situations": .array(situations),
+            "program": .string(program),
+            "seconds": .seconds(lasted),
+            "timing": timing.map(JSONValue.string) ?? .null,
+            "flaws": .array(flaws),
+            "situations": .array(situations),
         ]
     }
 }

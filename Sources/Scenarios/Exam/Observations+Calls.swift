@@ -11,7 +11,10 @@ extension Observations {
     /// stayed so.
     var absences: [(instance: String, from: Instant, to: Instant?)] {
         // An instance that Consul has forgotten is not unhealthy.
-        if losesData { return [] }
+        if losesData {
+            return []
+        }
+
         return zip(health, health.dropFirst()).flatMap { before, after in
             before.instances.subtracting(after.instances).sorted().map { name in
                 (name, after.at, health.first { $0.at > after.at && $0.instances.contains(name) }?.at)
@@ -23,10 +26,14 @@ extension Observations {
     /// for each call.
     private var choices: [JournalEntry] {
         var known: Set<String> = []
-        return calls.filter { $0.client.hasSuffix(":0") || known.insert($0.client + " " + $0.agent).inserted }
+        return calls.filter {
+            $0.client.hasSuffix(":0") || known.insert($0.client + " " + $0.agent).inserted
+        }
     }
 
-    private func count(_ number: Int, _ what: String) -> String { "\(number) \(what)\(number == 1 ? "" : "s")" }
+    private func count(_ number: Int, _ what: String) -> String {
+        "\(number) \(what)\(number == 1 ? "" : "s")"
+    }
 
     /// The time for which the program goes on calling an instance that Consul calls unhealthy.
     ///
@@ -38,13 +45,16 @@ extension Observations {
             let own = calls.filter { $0.agent == absence.instance }
             let after = own.filter { $0.at > absence.from && $0.at < to }
             guard let last = after.last else { return nil }
+
             let seconds = elapsed(from: absence.from, to: last.at)
             let usual = Double(own.count { $0.at < absence.from }) / max(1, elapsed(from: start, to: absence.from))
             return Double(after.count) < usual * seconds / 10 ? nil : (seconds, after.count, absence.instance)
         }
+
         guard let worst = late.max(by: { $0.seconds < $1.seconds }) else {
             return absences.isEmpty || calls.isEmpty ? nil : Measurement(value: 0, words: "")
         }
+
         let words =
             "calls \(worst.instance) for another \(time(worst.seconds)) after Consul has called it unhealthy "
             + "(\(count(worst.calls, "call")))"
@@ -54,16 +64,22 @@ extension Observations {
     /// The share of connections that go to the busiest of several healthy instances, in percent.
     var preference: Measurement? {
         guard trouble == nil else { return nil }
+
         var worst: (share: Double, words: String)?
         let services = Dictionary(grouping: choices, by: \.service).sorted { $0.key < $1.key }
         for (service, choices) in services where choices.count >= Self.enough {
             let healthy = health.last?.instances.count { JournalEntry.service(of: $0) == service } ?? 0
             let counts = Dictionary(grouping: choices, by: \.agent).mapValues(\.count)
             guard healthy > 1, let most = counts.values.max() else { continue }
+
             let share = Double(most * 100) / Double(choices.count)
-            if share <= worst?.share ?? 0 { continue }
+            if share <= worst?.share ?? 0 {
+                continue
+            }
+
             worst = (share, "calls \(counts.count) of \(healthy) instances of \(service)")
         }
+
         return worst.map { Measurement(value: $0.share, words: $0.words) }
     }
 
@@ -73,21 +89,35 @@ extension Observations {
     /// The time until the program calls an instance again that was unhealthy for a while.
     var comeback: Measurement? {
         guard !isDeployment else { return nil }
+
         let choices = choices
         var worst: Measurement?
         for (instance, from, to) in absences {
-            guard let to, choices.contains(where: { $0.agent == instance && $0.at < from }) else { continue }
+            guard let to,
+                choices.contains(where: { $0.agent == instance && $0.at < from })
+            else {
+                continue
+            }
+
             let later = choices.filter { $0.at > to && $0.service == JournalEntry.service(of: instance) }
             let first = later.first { $0.agent == instance }?.at
-            if first == nil, later.count < Self.enough { continue }
+            if first == nil, later.count < Self.enough {
+                continue
+            }
+
             let seconds = elapsed(from: to, to: first ?? end)
-            if seconds <= worst?.value ?? -1 { continue }
+            if seconds <= worst?.value ?? -1 {
+                continue
+            }
+
             let words =
                 first == nil
                 ? "has not called \(instance) again, though it has been healthy for \(time(seconds))"
                 : "calls \(instance) again \(time(seconds)) after its return"
+
             worst = Measurement(value: seconds, words: words)
         }
+
         return worst
     }
 
@@ -100,21 +130,30 @@ extension Observations {
     /// than after good calls, or as many calls are answered as before.
     var secondTries: Measurement? {
         guard let trouble, isHealthSteady else { return nil }
+
         let failed = calls.indices.filter { calls[$0].hasFailed && trouble.contains(calls[$0].at) }
         let before = calls.indices.filter { !calls[$0].hasFailed && calls[$0].at < trouble.lowerBound }
         let usual = before.compactMap { next(after: $0)?.pause }.sorted()
         guard failed.count >= 5, usual.count >= 10 else { return nil }
-        let pause = usual[usual.count / 2], first = calls[before[0]].at
+
+        let pause = usual[usual.count / 2]
+        let first = calls[before[0]].at
+
         // Without pauses, nobody can tell.
         guard pause > .milliseconds(2) else { return nil }
+
         let answered = calls.count { !$0.hasFailed && trouble.contains($0.at) }
         let rate = Double(before.count) / elapsed(from: first, to: trouble.lowerBound)
         let expected = rate * elapsed(from: trouble.lowerBound, to: trouble.upperBound)
-        if Double(answered) > expected * 0.9 { return Measurement(value: 0, words: "") }
+        if Double(answered) > expected * 0.9 {
+            return Measurement(value: 0, words: "")
+        }
+
         let given = failed.count { index in
             guard let next = next(after: index), next.instance != calls[index].agent else { return true }
             return next.pause > pause / 2 && next.pause < pause * 3 / 2
         }
+
         let missing = Int((100 - Double(answered) * 100 / expected).rounded())
         let words =
             "goes on as usual after \(given) of \(count(failed.count, "failed call")), "
@@ -132,13 +171,19 @@ extension Observations {
     /// The longest time without an answered call while all instances are replaced, beyond the usual pause.
     var silence: Measurement? {
         guard isDeployment, let trouble else { return nil }
+
         let answered = calls.filter { !$0.hasFailed && $0.endedAt != nil }.map(\.at)
         let before = answered.filter { $0 < trouble.lowerBound }
         guard before.count >= 10 else { return nil }
-        let longest = { (times: [Instant]) in zip(times, times.dropFirst()).map { elapsed(from: $0, to: $1) }.max() ?? 0
+
+        let longest = { (times: [Instant]) in
+            zip(times, times.dropFirst()).map { elapsed(from: $0, to: $1) }.max() ?? 0
         }
         let seconds = longest([before[before.count - 1]] + answered.dropFirst(before.count) + [end]) - longest(before)
-        return Measurement(value: max(0, seconds), words: seconds > 1 ? "gets no answer for \(time(seconds))" : "")
+        return Measurement(
+            value: max(0, seconds),
+            words: seconds > 1 ? "gets no answer for \(time(seconds))" : ""
+        )
     }
 }
 

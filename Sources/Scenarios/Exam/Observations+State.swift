@@ -14,7 +14,10 @@ extension Observations {
     /// Returns the first lock that the program has lost against its will, and when.
     private var lossOfLock: (key: String, at: Instant)? {
         for (before, after) in zip(belongings, belongings.dropFirst()) {
-            guard let key = before.found.locks.first(where: { !after.found.locks.contains($0) }) else { continue }
+            guard let key = before.found.locks.first(where: { !after.found.locks.contains($0) }) else {
+                continue
+            }
+
             let path = Client.path(of: key)
             let isReleased = requests.contains { request in
                 let releases =
@@ -22,16 +25,22 @@ extension Observations {
                     || request.path.hasPrefix("/v1/session/destroy/") || request.path == "/v1/txn"
                 return releases && request.at <= after.at && request.at > after.at - .seconds(1)
             }
-            if !isReleased { return (key, after.at) }
+
+            if !isReleased {
+                return (key, after.at)
+            }
         }
+
         return nil
     }
 
     /// The time for which the program goes on with its work after its lock is gone.
     var lostLock: Measurement? {
         guard let (key, lost) = lossOfLock else { return nil }
+
         let path = Client.path(of: key)
         let back = belongings.first { $0.at > lost && $0.found.locks.contains(key) }?.at
+
         // The locks are looked at four times a second, so the last moment may already be with them.
         let end = back.map { $0 - .seconds(1) } ?? self.end
         let own = requests.filter { $0.at > lost && $0.at < end }
@@ -42,6 +51,7 @@ extension Observations {
         let last = own.last { $0.isWork && work.contains(PathShape.of($0.path)) }?.at
         let seconds = last.map { elapsed(from: lost, to: $0) } ?? 0
         let regained = back.map { "has its lock again after \(time(elapsed(from: lost, to: $0)))" }
+
         if !hasNoticed {
             let watched = elapsed(from: lost, to: end)
             // Too short to tell: the next heartbeat may still come.
@@ -49,27 +59,45 @@ extension Observations {
             let words = seconds > 15 ? "works on without its lock" : "does not notice that its lock is gone"
             return Measurement(value: .infinity, words: "\(words), for \(time(watched))")
         }
-        if seconds > 15 { return Measurement(value: seconds, words: "works on for \(time(seconds)) without its lock") }
+
+        if seconds > 15 {
+            return Measurement(value: seconds, words: "works on for \(time(seconds)) without its lock")
+        }
+
         return Measurement(value: seconds, words: regained ?? "tries to take its lock again")
     }
 
     /// The time until the program has registered a service again that its agent has lost.
     var registration: Measurement? {
         guard let trouble else { return nil }
+
         let own = Set(belongingsBefore.services)
         let later = belongings.filter { $0.at > trouble.lowerBound }
-        guard !own.isEmpty, let lost = later.first(where: { !own.isSubset(of: $0.found.services) })?.at else {
+        guard !own.isEmpty,
+            let lost = later.first(where: { !own.isSubset(of: $0.found.services) })?.at
+        else {
             return nil
         }
+
         let hasLeft = requests.contains {
             $0.path.hasPrefix("/v1/agent/service/deregister") && $0.at > trouble.lowerBound && $0.at <= lost
         }
-        if hasLeft { return nil }
+        if hasLeft {
+            return nil
+        }
+
         if let back = later.first(where: { $0.at > lost && own.isSubset(of: $0.found.services) })?.at {
             let seconds = elapsed(from: lost, to: back)
-            return Measurement(value: seconds, words: "registers its service again after \(time(seconds))")
+            return Measurement(
+                value: seconds,
+                words: "registers its service again after \(time(seconds))"
+            )
         }
-        let hasBeenTold = requests.contains { $0.at > lost && $0.status == 404 && $0.path.hasPrefix("/v1/agent/") }
+
+        let hasBeenTold = requests.contains {
+            $0.at > lost && $0.status == 404 && $0.path.hasPrefix("/v1/agent/")
+        }
+
         // Without heartbeats it cannot know, which is common, and weak at most.
         let value = hasBeenTold ? .infinity : elapsed(from: lost, to: end)
         let words = hasBeenTold ? "is told with 404 that its service is gone, and ignores it" : "never registers again"
@@ -79,40 +107,74 @@ extension Observations {
     /// The state that the program showed before the trouble; nil if that changed by itself.
     private var steadyState: String? {
         guard let trouble, !inPeace.isEmpty else { return nil }
+
         let before = states.filter { $0.at <= trouble.lowerBound }
-        guard let last = before.last, elapsed(from: last.at, to: trouble.lowerBound) > 3 else { return nil }
+        guard let last = before.last,
+            elapsed(from: last.at, to: trouble.lowerBound) > 3
+        else {
+            return nil
+        }
+
         return last.text
     }
 
     /// The time for which the program shows another state than before the trouble.
     var memory: Measurement? {
-        if losesData { return nil }
-        guard let trouble, news == nil, loss == nil, isHealthSteady, let known = steadyState else { return nil }
+        if losesData {
+            return nil
+        }
+
+        guard let trouble,
+            news == nil,
+            loss == nil,
+            isHealthSteady,
+            let known = steadyState
+        else {
+            return nil
+        }
+
         let later = states.filter { $0.at > trouble.lowerBound }
         let lost = lossOfLock?.at
+
         // A program without its lock has to show that. A momentary fault has consequences, too.
         let limit = max(trouble.upperBound, trouble.lowerBound + .seconds(30))
-        if let lost, later.first(where: { $0.text != known }).map({ $0.at >= lost }) ?? false { return nil }
+        if let lost, later.first(where: { $0.text != known }).map({ $0.at >= lost }) ?? false {
+            return nil
+        }
+
         guard let change = later.first(where: { $0.text != known && $0.at <= limit }) else {
             let hasSuffered = requests.contains { $0.hasFailed && $0.at >= trouble.lowerBound }
             return Measurement(value: 0, words: hasSuffered ? "keeps its state" : "")
         }
+
         let after = time(elapsed(from: trouble.lowerBound, to: change.at))
         let words = "shows another state after \(after) (\(change.text.prefix(40)))"
         guard let back = later.last, back.text == known else {
             return Measurement(value: .infinity, words: words + ", and for good")
         }
+
         let late = elapsed(from: trouble.upperBound, to: back.at)
         let end = late > 0 ? "\(time(late)) after the end" : "before the end"
-        return Measurement(value: elapsed(from: change.at, to: back.at), words: "\(words), the old one again \(end)")
+        return Measurement(
+            value: elapsed(from: change.at, to: back.at),
+            words: "\(words), the old one again \(end)"
+        )
     }
 
     /// The time until the program shows a change of a service whose data it can read, while another one fails.
     var newsDelay: Measurement? {
-        guard let news, let known = steadyState, let change = states.first(where: { $0.at > news && $0.text != known })
-        else { return nil }
+        guard let news,
+            let known = steadyState,
+            let change = states.first(where: { $0.at > news && $0.text != known })
+        else {
+            return nil
+        }
+
         let seconds = elapsed(from: news, to: change.at)
-        return Measurement(value: seconds, words: "shows a change of another service after \(time(seconds))")
+        return Measurement(
+            value: seconds,
+            words: "shows a change of another service after \(time(seconds))"
+        )
     }
 
     /// The time until the program shows that all instances of a service are gone.
@@ -120,8 +182,12 @@ extension Observations {
         guard let loss, let known = steadyState else { return nil }
         guard let change = states.first(where: { $0.at > loss && $0.text != known }) else {
             let seconds = time(elapsed(from: loss, to: end))
-            return Measurement(value: .infinity, words: "does not show within \(seconds) that a service is gone")
+            return Measurement(
+                value: .infinity,
+                words: "does not show within \(seconds) that a service is gone"
+            )
         }
+
         let seconds = elapsed(from: loss, to: change.at)
         return Measurement(value: seconds, words: "shows after \(time(seconds)) that a service is gone")
     }
@@ -130,7 +196,8 @@ extension Observations {
 
     /// The requests while nothing is wrong, without those at the start, and how many minutes they took.
     private var everyday: (requests: [JournalEntry], minutes: Double)? {
-        let start = self.start + .seconds(5), minutes = elapsed(from: start, to: end) / 60
+        let start = self.start + .seconds(5)
+        let minutes = elapsed(from: start, to: end) / 60
         guard trouble == nil, minutes > 0.05 else { return nil }
         return (requests.filter { $0.at >= start }, minutes)
     }
@@ -140,25 +207,36 @@ extension Observations {
         // A missing key is no refusal.
         let refused = requests.filter { $0.isError || $0.status == 404 && !$0.isRead }
         guard let first = refused.first else { return nil }
+
         return Measurement(
-            value: Double(refused.count) / minutes, words: "\(first.shape) is answered with \(first.status ?? 0)")
+            value: Double(refused.count) / minutes,
+            words: "\(first.shape) is answered with \(first.status ?? 0)"
+        )
     }
 
     var load: Measurement? {
         guard let (requests, minutes) = everyday else { return nil }
+
         let kinds: [(name: String, isOne: (JournalEntry) -> Bool)] = [
-            ("blocking query", { $0.isRead && $0.longestWait > .zero }), ("DNS query", { $0.method == "DNS" }),
-            ("read", { $0.isRead }), ("session renewal", { $0.path.hasPrefix("/v1/session/renew") }),
-            ("heartbeat", { $0.path.hasPrefix("/v1/agent/check/") }), ("write", { _ in true }),
+            ("blocking query", { $0.isRead && $0.longestWait > .zero }),
+            ("DNS query", { $0.method == "DNS" }),
+            ("read", { $0.isRead }),
+            ("session renewal", { $0.path.hasPrefix("/v1/session/renew") }),
+            ("heartbeat", { $0.path.hasPrefix("/v1/agent/check/") }),
+            ("write", { _ in true }),
         ]
+
         var rest = requests
         var parts: [String] = []
         for kind in kinds {
             let count = Int((Double(rest.count { kind.isOne($0) }) / minutes).rounded())
             rest.removeAll(where: kind.isOne)
             let name = kind.name.hasSuffix("y") ? kind.name.dropLast() + "ies" : kind.name + "s"
-            if count > 0 { parts.append(count == 1 ? "1 \(kind.name)" : "\(count) \(name)") }
+            if count > 0 {
+                parts.append(count == 1 ? "1 \(kind.name)" : "\(count) \(name)")
+            }
         }
+
         let words = parts.isEmpty ? "less than a request a minute" : parts.joined(separator: ", ") + " a minute"
         return Measurement(value: Double(requests.count) / minutes, words: words)
     }

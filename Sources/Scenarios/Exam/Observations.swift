@@ -44,7 +44,9 @@ struct Observations: Sendable {
     }
 
     /// Returns the seconds between two times.
-    func elapsed(from start: Instant, to end: Instant) -> Double { Double((end - start).nanoseconds) / 1e9 }
+    func elapsed(from start: Instant, to end: Instant) -> Double {
+        Double((end - start).nanoseconds) / 1e9
+    }
 
     var belongingsBefore: Belongings {
         guard let trouble else { return Belongings() }
@@ -67,20 +69,33 @@ public enum Concern: String, Sendable, CaseIterable {
     /// Shows its state.
     case state = "-state"
 
-    func isShared(by requests: [JournalEntry], calls: [JournalEntry], services: Int, hasState: Bool) -> Bool {
+    func isShared(
+        by requests: [JournalEntry],
+        calls: [JournalEntry],
+        services: Int,
+        hasState: Bool
+    ) -> Bool {
         switch self {
-        case .http: requests.contains { $0.method != "DNS" }
-        case .blockingQueries: requests.contains { $0.options.index != nil && $0.method == "GET" }
-        case .services: requests.contains { $0.path.contains("/service") && $0.method == "GET" }
-        case .severalServices: services > 1 && requests.contains { $0.path.contains("/service") && $0.method == "GET" }
-        case .locks: requests.contains { $0.path.hasPrefix("/v1/session/") }
+        case .http:
+            requests.contains { $0.method != "DNS" }
+        case .blockingQueries:
+            requests.contains { $0.options.index != nil && $0.method == "GET" }
+        case .services:
+            requests.contains { $0.path.contains("/service") && $0.method == "GET" }
+        case .severalServices:
+            services > 1 && requests.contains { $0.path.contains("/service") && $0.method == "GET" }
+        case .locks:
+            requests.contains { $0.path.hasPrefix("/v1/session/") }
         case .registrations:
             requests.contains {
                 $0.path.hasPrefix("/v1/agent/service/register") || $0.path.hasPrefix("/v1/agent/check/")
             }
-        case .dns: requests.contains { $0.method == "DNS" }
-        case .calls: !calls.isEmpty
-        case .state: hasState
+        case .dns:
+            requests.contains { $0.method == "DNS" }
+        case .calls:
+            !calls.isEmpty
+        case .state:
+            hasState
         }
     }
 
@@ -146,8 +161,10 @@ extension Observations {
     /// The most failed requests for the same thing within ten seconds, as a rate.
     var retries: Measurement? {
         guard let trouble else { return nil }
+
         let failed = requests.filter { $0.hasFailed && $0.at >= trouble.lowerBound }
         guard failed.count > 1 else { return nil }
+
         // A program that follows fifty services may ask for each of them.
         let known = Dictionary(grouping: inPeace, by: \.shape).mapValues { Set($0.map(\.question)).count }
         var worst = 0.0
@@ -155,6 +172,7 @@ extension Observations {
             let rate = Double(most(requests.map(\.at), within: .seconds(10))) / 10
             worst = max(worst, rate / Double(known[shape] ?? 1))
         }
+
         let pauses = pauses(after: failed)
         let isStorm = worst > 2 && pauses.allSatisfy { $0 < .milliseconds(200) }
         let total = Double(most(failed.map(\.at), within: .seconds(10))) / 10
@@ -164,11 +182,15 @@ extension Observations {
 
     /// Returns the largest number of times within any period of this length.
     private func most(_ times: [Instant], within period: Duration) -> Int {
-        var first = 0, most = 0
+        var first = 0
+        var most = 0
         for (index, time) in times.enumerated() {
-            while times[first] + period <= time { first += 1 }
+            while times[first] + period <= time {
+                first += 1
+            }
             most = max(most, index - first + 1)
         }
+
         return most
     }
 
@@ -177,6 +199,7 @@ extension Observations {
         let groups = Dictionary(grouping: failed, by: \.question)
         let worst = groups.max { ($0.value.count, $1.key) < ($1.value.count, $0.key) }
         guard let worst, let first = worst.value.first?.number else { return [] }
+
         let all = requests.filter { $0.number >= first && $0.question == worst.key }
         return zip(all, all.dropFirst()).compactMap { request, next in
             guard request.hasFailed, let end = request.endedAt, next.at >= end else { return nil }
@@ -186,11 +209,14 @@ extension Observations {
 
     private func retryWords(_ pauses: [Duration]) -> String {
         guard !pauses.isEmpty else { return "" }
+
         let seconds = pauses.prefix(6).map { Double($0.milliseconds) / 1000 }
-        let least = seconds.min() ?? 0, most = seconds.max() ?? 0
+        let least = seconds.min() ?? 0
+        let most = seconds.max() ?? 0
         if seconds.count > 2, most - least < max(0.2, most / 10) {
             return most < 0.2 ? "tries again at once" : "tries again every \(time(most))"
         }
+
         let list = seconds.map { time($0).dropLast(2) }.joined(separator: ", ")
         return "tries again after \(list) s" + (pauses.count > 6 ? " ..." : "")
     }
@@ -200,16 +226,26 @@ extension Observations {
 
     func patience(in requests: [JournalEntry], _ name: String) -> Measurement? {
         guard let trouble else { return nil }
+
         var worst: (seconds: Double, waited: Double, hasGivenUp: Bool)?
         for request in requests where request.hasAnEnd && request.at <= trouble.upperBound {
-            let end = min(request.endedAt ?? self.end, trouble.upperBound), hasGivenUp = end < trouble.upperBound
+            let end = min(request.endedAt ?? self.end, trouble.upperBound)
+            let hasGivenUp = end < trouble.upperBound
+
             // An answer may be slow.
-            if hasGivenUp, request.status != nil { continue }
+            if hasGivenUp, request.status != nil {
+                continue
+            }
+
             let due = max(request.at + request.longestWait, trouble.lowerBound)
             let seconds = elapsed(from: due, to: end)
-            if seconds <= worst?.seconds ?? 2 { continue }
+            if seconds <= worst?.seconds ?? 2 {
+                continue
+            }
+
             worst = (seconds, elapsed(from: max(request.at, trouble.lowerBound), to: end), hasGivenUp)
         }
+
         return worst.map { worst in
             let words = worst.hasGivenUp ? "gives up \(name) after" : "still waits for an answer after"
             return Measurement(value: worst.seconds, words: "\(words) \(time(worst.waited))")
@@ -219,21 +255,32 @@ extension Observations {
     /// The time from the end of the trouble until each question that the program keeps asking has a good answer.
     var recovery: Measurement? {
         guard let trouble else { return nil }
+
         var asked: [String: [Instant]] = [:]
         var lasting: Set<String> = []
         for request in inPeace where request.isRead && !PathShape.hasID(request.path) {
             asked[request.question, default: []].append(request.at)
-            if request.longestWait > .zero { lasting.insert(request.question) }
+            if request.longestWait > .zero {
+                lasting.insert(request.question)
+            }
         }
+
         // Some questions are only asked at the start.
         for (question, times) in asked where times.count > 1 {
             let interval = (times[times.count - 1] - times[0]) / (times.count - 1)
             let isSteady = trouble.lowerBound - times[times.count - 1] < interval * 3
-            if isSteady, interval * times.count > .seconds(5) { lasting.insert(question) }
+            if isSteady, interval * times.count > .seconds(5) {
+                lasting.insert(question)
+            }
         }
+
         // A program that starts during the trouble has asked nothing before.
-        if inPeace.isEmpty, let first = requests.first { lasting.insert(first.question) }
+        if inPeace.isEmpty, let first = requests.first {
+            lasting.insert(first.question)
+        }
+
         guard !lasting.isEmpty else { return nil }
+
         var answered: [String: Instant] = [:]
         for request in requests where !request.hasFailed && answered[request.question] == nil {
             // A blocking query that waits all the time does not need an answer.
@@ -241,9 +288,12 @@ extension Observations {
             let hasWaited = request.at > trouble.upperBound || request.endedAt == nil || request.wake != .none
             answered[request.question] = hasWaited ? max(request.at, trouble.upperBound) : request.endedAt
         }
+
         let late =
-            lasting.map { question in answered[question].map { elapsed(from: trouble.upperBound, to: $0) } ?? .infinity
+            lasting.map { question in
+                answered[question].map { elapsed(from: trouble.upperBound, to: $0) } ?? .infinity
             }.max() ?? 0
+
         let during = requests.filter { $0.at >= trouble.lowerBound && $0.at <= trouble.upperBound }
         // Refused connections are in no journal.
         let hasSuffered = during.isEmpty ? trouble.upperBound > trouble.lowerBound : during.contains(where: \.hasFailed)
@@ -251,32 +301,45 @@ extension Observations {
             let seconds = elapsed(from: trouble.upperBound, to: end)
             return Measurement(value: late, words: "not right again \(time(seconds)) after the end")
         }
+
         return Measurement(value: late, words: hasSuffered ? "right again after \(time(late))" : "")
     }
 
     /// The time for which blocking queries waited with an index from before Consul's index went back.
     var lostIndex: Measurement? {
         let blocking = requests.filter { $0.options.index != nil }
-        var longest = 0.0, hasGoneBack = false
+        var longest = 0.0
+        var hasGoneBack = false
         for (_, requests) in Dictionary(grouping: blocking, by: \.question) {
-            let answers = requests.filter { $0.indexGot != nil && $0.endedAt != nil }.sorted {
-                ($0.endedAt ?? $0.at, $0.number) < ($1.endedAt ?? $1.at, $1.number)
-            }
-            var next = 0, seconds = 0.0
-            var newest: UInt64 = 0, highest: UInt64 = 0
+            let answers =
+                requests
+                .filter { $0.indexGot != nil && $0.endedAt != nil }
+                .sorted { ($0.endedAt ?? $0.at, $0.number) < ($1.endedAt ?? $1.at, $1.number) }
+
+            var next = 0
+            var seconds = 0.0
+            var newest: UInt64 = 0
+            var highest: UInt64 = 0
+
             for request in requests {
                 while next < answers.count, let end = answers[next].endedAt, end <= request.at {
                     newest = answers[next].indexGot ?? 0
-                    if newest < highest { hasGoneBack = true }
+                    if newest < highest {
+                        hasGoneBack = true
+                    }
                     highest = max(highest, newest)
                     next += 1
                 }
+
                 guard let sent = request.options.index, sent > newest, sent <= highest else { continue }
                 seconds += elapsed(from: request.at, to: request.endedAt ?? end)
             }
+
             longest = max(longest, seconds)
         }
+
         guard hasGoneBack else { return nil }
+
         let words =
             longest < 1 ? "begins again with the new index" : "waits for an index that is gone, for \(time(longest))"
         return Measurement(value: longest, words: words)

@@ -21,7 +21,9 @@ final class SituationRun {
         var isCancelled: () -> Bool = { false }
     }
 
-    private enum Phase { case starting, peace, trouble, recovery, over }
+    private enum Phase {
+        case starting, peace, trouble, recovery, over
+    }
 
     private let situation: Scenario
     private let testbed: Testbed
@@ -51,14 +53,20 @@ final class SituationRun {
     private static let recovery = Duration.seconds(40)
 
     init(
-        _ situation: Scenario, on testbed: Testbed, _ rules: [ExamRule], _ candidate: Candidate,
+        _ situation: Scenario,
+        on testbed: Testbed,
+        _ rules: [ExamRule],
+        _ candidate: Candidate,
         finish: @escaping (ExamReport.Situation) -> Void
     ) {
-        (self.situation, self.testbed, self.rules, self.candidate, self.finish) = (
-            situation, testbed, rules, candidate, finish
-        )
+        self.situation = situation
+        self.testbed = testbed
+        self.rules = rules
+        self.candidate = candidate
+        self.finish = finish
         startedAt = testbed.now
-        (lastRequest, seenRequest) = (testbed.newestRequest, testbed.newestRequest)
+        lastRequest = testbed.newestRequest
+        seenRequest = testbed.newestRequest
         observed = Observations(start: testbed.now, end: testbed.now)
         testbed.keepRequests(200_000)
     }
@@ -77,13 +85,16 @@ final class SituationRun {
         } else {
             start()
         }
+
         look()
     }
 
     private func start() {
         candidate.start { [self] status, output in
             observed.ending = (testbed.now, status, output)
-            if phase == .starting || phase == .peace { fail(explain(status, output)) }
+            if phase == .starting || phase == .peace {
+                fail(explain(status, output))
+            }
         }
     }
 
@@ -96,22 +107,31 @@ final class SituationRun {
 
     private func look() {
         guard phase != .over else { return }
-        if candidate.isCancelled() { return fail("the exam was interrupted") }
+
+        if candidate.isCancelled() {
+            return fail("the exam was interrupted")
+        }
+
         noteBelongings()
         noteState()
         noteServices()
         noteHealth()
+
         if phase == .starting {
             if let first = testbed.requests(after: lastRequest).first {
-                (phase, observed.start) = (.peace, first.at)
+                phase = .peace
+                observed.start = first.at
             } else if testbed.now - startedAt > max(Self.patience, candidate.peace) {
                 let seconds = max(Self.patience, candidate.peace).milliseconds / 1000
                 return fail("the program has sent no request within \(seconds) seconds")
             }
         } else if phase == .peace, candidate.simulated == nil, hasSettled {
             leaveOutIfForeign()
-            if phase == .peace { play(nil) }
+            if phase == .peace {
+                play(nil)
+            }
         }
+
         testbed.after(Self.interval) { [self] in look() }
     }
 
@@ -122,13 +142,23 @@ final class SituationRun {
     }
 
     private func noteBelongings() {
-        let found = Observations.Belongings(locks: testbed.lockedKeys, services: testbed.registeredServices)
-        if found != observed.belongings.last?.found { observed.belongings.append((testbed.now, found)) }
+        let found = Observations.Belongings(
+            locks: testbed.lockedKeys,
+            services: testbed.registeredServices
+        )
+
+        if found != observed.belongings.last?.found {
+            observed.belongings.append((testbed.now, found))
+        }
     }
 
     private func noteState() {
-        if candidate.simulated != nil, let client = running?.clients.first { note(client.words) }
+        if candidate.simulated != nil, let client = running?.clients.first {
+            note(client.words)
+        }
+
         guard !isAsking, let ask = candidate.ask else { return }
+
         isAsking = true
         ask { [self] text in
             note(text)
@@ -138,12 +168,15 @@ final class SituationRun {
 
     private func note(_ state: String) {
         let state = state.split(whereSeparator: \.isNewline).joined(separator: " ")
-        if state != observed.states.last?.text { observed.states.append((testbed.now, state)) }
+        if state != observed.states.last?.text {
+            observed.states.append((testbed.now, state))
+        }
     }
 
     /// Starts instances of each service that the program looks up and that does not exist.
     private func noteServices() {
         guard phase == .peace || situation.startsProgram != nil else { return }
+
         let new = testbed.requests(after: seenRequest)
         seenRequest = testbed.newestRequest
         var added: Set<String> = []
@@ -152,9 +185,11 @@ final class SituationRun {
                 unseen.remove(service)
                 continue
             }
+
             services.append(service)
             added.insert(service)
             guard testbed.passing(service, in: testbed.agents[0].datacenter).isEmpty else { continue }
+
             unseen.insert(service)
             testbed.startInstances(of: service)
         }
@@ -162,7 +197,9 @@ final class SituationRun {
 
     private func noteHealth() {
         let healthy = testbed.healthyInstances(of: services)
-        if healthy != observed.health.last?.instances { observed.health.append((testbed.now, healthy)) }
+        if healthy != observed.health.last?.instances {
+            observed.health.append((testbed.now, healthy))
+        }
     }
 
     // MARK: The run
@@ -170,27 +207,45 @@ final class SituationRun {
     /// Ends the exam if the situation does not concern the program.
     private func leaveOutIfForeign() {
         guard phase == .peace, let concern = situation.concerns else { return }
+
         let showsState = candidate.ask != nil || candidate.simulated != nil
         let isShared = concern.isShared(
-            by: testbed.requests(after: lastRequest), calls: testbed.calls(after: lastRequest),
-            services: services.count, hasState: showsState && observed.health.last?.instances.isEmpty == false)
-        if !isShared { leaveOut(concern.missing) }
+            by: testbed.requests(after: lastRequest),
+            calls: testbed.calls(after: lastRequest),
+            services: services.count,
+            hasState: showsState && observed.health.last?.instances.isEmpty == false
+        )
+
+        if !isShared {
+            leaveOut(concern.missing)
+        }
     }
 
     private func play(_ load: Load?) {
-        if load == nil { phase = .trouble }
+        if load == nil {
+            phase = .trouble
+        }
+
         do throws(SettingError) {
             var scenario = try situation.naming(candidate.simulated?.services ?? servicesByUse)
             // Simulated clients stop when the run ends.
             let pace =
                 load == nil
-                ? RunningScenario.Pace() : RunningScenario.Pace(headStart: candidate.peace, aftermath: Self.recovery)
+                ? RunningScenario.Pace()
+                : RunningScenario.Pace(headStart: candidate.peace, aftermath: Self.recovery)
+
             scenario.loads += load.map { [$0] } ?? []
-            running = try scenario.start(on: testbed, pace: pace, begin: { [self] in phase = .trouble }) { [self] run in
+            running = try scenario.start(
+                on: testbed,
+                pace: pace,
+                begin: { [self] in phase = .trouble }
+            ) { [self] run in
                 self.run = run
                 awaitRecovery()
             }
-        } catch { fail(error.description) }
+        } catch {
+            fail(error.description)
+        }
     }
 
     /// The services that the program looks up: first those that it calls, then others with instances.
@@ -204,17 +259,23 @@ final class SituationRun {
     /// Watches the program until it is right again, or has had enough time.
     private func awaitRecovery() {
         guard phase != .over else { return }
+
         phase = .recovery
         complete()
         let isRight = observed.recovery.map { $0.value < .infinity } ?? true
         let waited = observed.trouble.map { testbed.now - $0.upperBound } ?? .zero
-        if isRight || waited >= Self.recovery || observed.ending != nil { return conclude() }
+
+        if isRight || waited >= Self.recovery || observed.ending != nil {
+            return conclude()
+        }
+
         testbed.after(.seconds(5)) { [self] in awaitRecovery() }
     }
 
     /// Adds what the journal and the run know.
     private func complete() {
         guard let run else { return }
+
         observed.end = testbed.now
         observed.requests = testbed.requests(after: lastRequest)
         observed.calls = testbed.calls(after: lastRequest)
@@ -222,42 +283,91 @@ final class SituationRun {
         let steps = run.timeline.steps.map { (at: began + $0.at, step: run.scenario.steps[$0.step]) }
         let faults = steps.filter { $0.step.action.harms }
         guard let first = faults.first?.at else { return }
-        let restartEnds = run.timeline.faults.filter { $0.what == "restart" }.compactMap(\.to).map { began + $0 }
+
+        let restartEnds = run.timeline.faults
+            .filter { $0.what == "restart" }
+            .compactMap(\.to)
+            .map { began + $0 }
+
         let last = (faults.map { $0.at + ($0.step.lasts ?? .zero) } + restartEnds).max() ?? first
         observed.losesData = faults.contains { $0.step.action.erasesData }
-        observed.isDeployment = faults.contains { if case .fault(.deploy) = $0.step.action { true } else { false } }
+        observed.isDeployment = faults.contains {
+            if case .fault(.deploy) = $0.step.action {
+                true
+            } else {
+                false
+            }
+        }
+
         observed.trouble = first...last
         let during = steps.filter { $0.at >= first && $0.at < last }
-        observed.news = during.first { if case .register = $0.step.action { true } else { false } }?.at
-        observed.loss = steps.first { if case .fault(.leave) = $0.step.action { true } else { false } }?.at
+        observed.news =
+            during.first {
+                if case .register = $0.step.action {
+                    true
+                } else {
+                    false
+                }
+            }?.at
+
+        observed.loss =
+            steps.first {
+                if case .fault(.leave) = $0.step.action {
+                    true
+                } else {
+                    false
+                }
+            }?.at
     }
 
     private func conclude() {
         if let ending = observed.ending, let trouble = observed.trouble, ending.at < trouble.lowerBound {
             return fail(explain(ending.status, ending.output))
         }
+
         let findings = rules.compactMap { rule in
             rule.measure(observed).map {
-                ExamReport.Finding(rule: rule, verdict: rule.verdict(on: $0.value), value: $0.value, words: $0.words)
+                ExamReport.Finding(
+                    rule: rule,
+                    verdict: rule.verdict(on: $0.value),
+                    value: $0.value,
+                    words: $0.words
+                )
             }
         }
+
         end(
             ExamReport.Situation(
-                name: situation.title, about: run?.scenario.about ?? situation.about,
-                findings: findings.worstFirst(by: \.verdict), leftOut: nil, failure: nil,
+                name: situation.title,
+                about: run?.scenario.about ?? situation.about,
+                findings: findings.worstFirst(by: \.verdict),
+                leftOut: nil,
+                failure: nil,
                 picture: run?.picture(of: observed) ?? .null,
-                raftMultiplier: run.flatMap { $0.agents.count > 1 ? $0.raftMultiplier : nil }))
+                raftMultiplier: run.flatMap { $0.agents.count > 1 ? $0.raftMultiplier : nil }
+            )
+        )
     }
 
-    private func leaveOut(_ reason: String) { end(because: reason, failure: nil) }
+    private func leaveOut(_ reason: String) {
+        end(because: reason, failure: nil)
+    }
 
-    func fail(_ reason: String) { end(because: nil, failure: reason) }
+    func fail(_ reason: String) {
+        end(because: nil, failure: reason)
+    }
 
     private func end(because leftOut: String?, failure: String?) {
         end(
             ExamReport.Situation(
-                name: situation.title, about: situation.about, findings: [], leftOut: leftOut, failure: failure,
-                picture: .null))
+                name: situation.title,
+                about: situation.about,
+                findings: [],
+                leftOut: leftOut,
+                failure: failure,
+                picture: .null
+            )
+        )
     }
 
     private func end(_ result: ExamReport.Situation) {
@@ -277,11 +387,21 @@ extension JournalEntry {
             let isFormal = place > 1 && parts[place - 1].hasPrefix("_")
             return [String(isFormal ? parts[place - 2].dropFirst() : parts[place - 1])]
         }
-        if path == "/v1/catalog/services" || path.hasPrefix("/v1/health/state/") { return ["web", "api"] }
+
+        if path == "/v1/catalog/services" || path.hasPrefix("/v1/health/state/") {
+            return ["web", "api"]
+        }
+
         let parts = path.split(separator: "/")
-        guard method == "GET", parts.count == 4, ["health", "catalog"].contains(parts[1]),
-            ["service", "connect"].contains(parts[2]), let name = PercentEncoding.decodePath(Array(parts[3].utf8))
-        else { return [] }
+        guard method == "GET",
+            parts.count == 4,
+            ["health", "catalog"].contains(parts[1]),
+            ["service", "connect"].contains(parts[2]),
+            let name = PercentEncoding.decodePath(Array(parts[3].utf8))
+        else {
+            return []
+        }
+
         return [String(decoding: name, as: UTF8.self)]
     }
 }
@@ -296,6 +416,7 @@ extension Scenario {
     func naming(_ services: [String]) throws(SettingError) -> Scenario {
         let text = self.text
         guard text.contains("{service}"), let first = services.first else { return self }
+
         // The names stand within quotes, so they are escaped as HCL wants it.
         let names = [first, services.dropFirst().first ?? first].map {
             JSONValue.string($0).compact.dropFirst().dropLast()
@@ -308,7 +429,11 @@ extension Scenario {
 extension Action {
     /// True if Consul has no data after the action.
     fileprivate var erasesData: Bool {
-        if case .fail(let failure) = self { failure.name == Failure.startsEmpty.name } else { false }
+        if case .fail(let failure) = self {
+            failure.name == Failure.startsEmpty.name
+        } else {
+            false
+        }
     }
 
     /// True if the action harms Consul or its clients. Others only change data.

@@ -59,7 +59,9 @@ public struct KVHistory: Sendable {
     }
 
     /// The ID of an operation, for `complete` and `drop`.
-    public struct Ticket: Sendable, Hashable { fileprivate let number: Int }
+    public struct Ticket: Sendable, Hashable {
+        fileprivate let number: Int
+    }
 
     private var all: [Operation] = []
     private var events = 0
@@ -71,7 +73,12 @@ public struct KVHistory: Sendable {
     public var operations: [Operation] { all.filter { !$0.isDropped } }
 
     /// Records that a client sends a request.
-    public mutating func invoke(_ action: Action, _ key: String, by client: Int, at time: Duration) -> Ticket {
+    public mutating func invoke(
+        _ action: Action,
+        _ key: String,
+        by client: Int,
+        at time: Duration
+    ) -> Ticket {
         all.append(Operation(client: client, key: key, action: action, invokedAt: time, invoked: events))
         events += 1
         return Ticket(number: all.count - 1)
@@ -86,11 +93,15 @@ public struct KVHistory: Sendable {
     }
 
     /// Removes an operation that certainly had no effect, and will have none.
-    public mutating func drop(_ ticket: Ticket) { all[ticket.number].isDropped = true }
+    public mutating func drop(_ ticket: Ticket) {
+        all[ticket.number].isDropped = true
+    }
 
     /// Removes all operations that the closure picks.
     mutating func drop(where isDropped: (Operation) -> Bool) {
-        for number in all.indices where isDropped(all[number]) { all[number].isDropped = true }
+        for number in all.indices where isDropped(all[number]) {
+            all[number].isDropped = true
+        }
     }
 }
 
@@ -103,6 +114,7 @@ extension KVHistory.Operation: CustomStringConvertible {
             case .delete: "delete \(key)"
             case .cas(let value, let index): "put \(key) = \(value) if at \(index)"
             }
+
         let told =
             switch outcome {
             case .found(let value, let index): "\(value) at \(index)"
@@ -110,6 +122,7 @@ extension KVHistory.Operation: CustomStringConvertible {
             case .done(let isDone): "\(isDone)"
             case .unknown: "unknown"
             }
+
         let end = completedAt.map { "\($0)" } ?? "-"
         return "client \(client), \(invokedAt) to \(end): \(asked): \(told)"
     }
@@ -130,30 +143,44 @@ struct KVRegister: Hashable {
     /// unknown outcome counts as done; if it was not done, the search puts it after all others.
     func after(_ step: KVStep) -> KVRegister? {
         switch (step.action, step.outcome) {
-        case (.get, .found(let value, let index)): reading(value, at: index)
-        case (.get, .notFound): value == nil ? self : nil
-        case (.put(let value), .done(true)), (.put(let value), .unknown): setting(value)
-        case (.delete, .done(true)), (.delete, .unknown): deleted
+        case (.get, .found(let value, let index)):
+            reading(value, at: index)
+        case (.get, .notFound):
+            value == nil ? self : nil
+        case (.put(let value), .done(true)), (.put(let value), .unknown):
+            setting(value)
+        case (.delete, .done(true)), (.delete, .unknown):
+            deleted
         case (.cas(let value, let index), .done(true)), (.cas(let value, let index), .unknown):
             matching(index)?.setting(value)
-        case (.cas(_, let index), .done(false)): refusing(index)
-        case (.put, .done(false)), (.delete, .done(false)), (.get, .unknown): self
-        default: nil
+        case (.cas(_, let index), .done(false)):
+            refusing(index)
+        case (.put, .done(false)), (.delete, .done(false)), (.get, .unknown):
+            self
+        default:
+            nil
         }
     }
 
     /// Returns true if the operation changes neither the key nor what is known about it.
-    func isUnchanged(by step: KVStep) -> Bool { step.action == .get && after(step) == self }
+    func isUnchanged(by step: KVStep) -> Bool {
+        step.action == .get && after(step) == self
+    }
 
     private func reading(_ value: Int, at index: UInt64) -> KVRegister? {
         self.value == value ? pinned(to: index) : nil
     }
 
     private func pinned(to index: UInt64) -> KVRegister? {
-        if let known = self.index { return known == index ? self : nil }
+        if let known = self.index {
+            return known == index ? self : nil
+        }
+
         guard value != nil, index > floor, !excluded.contains(index) else { return nil }
+
         var register = self
-        (register.index, register.excluded) = (index, [])
+        register.index = index
+        register.excluded = []
         return register
     }
 
@@ -163,8 +190,13 @@ struct KVRegister: Hashable {
 
     private func refusing(_ index: UInt64) -> KVRegister? {
         guard value != nil else { return index == 0 ? nil : self }
-        if let known = self.index { return known == index ? nil : self }
+
+        if let known = self.index {
+            return known == index ? nil : self
+        }
+
         guard index > floor, !excluded.contains(index) else { return self }
+
         var register = self
         register.excluded = (excluded + [index]).sorted()
         return register
@@ -172,18 +204,29 @@ struct KVRegister: Hashable {
 
     /// Consul does not change the index if the new value equals the old one (`consul agent/consul/state/kvs.go`).
     private func setting(_ value: Int) -> KVRegister {
-        if self.value == value { return self }
+        if self.value == value {
+            return self
+        }
         return KVRegister(value: value, floor: leastIndex)
     }
 
-    private var deleted: KVRegister { value == nil ? self : KVRegister(value: nil, floor: leastIndex + 1) }
+    private var deleted: KVRegister {
+        value == nil ? self : KVRegister(value: nil, floor: leastIndex + 1)
+    }
 
     /// The lowest possible index of the last change. For an absent key, `floor` already covers it.
     private var leastIndex: UInt64 {
         guard value != nil else { return floor }
-        if let index { return index }
+
+        if let index {
+            return index
+        }
+
         var least = floor + 1
-        while excluded.contains(least) { least += 1 }
+        while excluded.contains(least) {
+            least += 1
+        }
+
         return least
     }
 }
@@ -224,19 +267,29 @@ struct Registers {
     /// How often a snapshot was restored. What was written before may be gone, so clients go on with new keys.
     private var epoch = 0
 
-    func key(_ number: UInt64, in folder: String) -> String { "\(folder)\(number)" + (epoch == 0 ? "" : "-\(epoch)") }
+    func key(_ number: UInt64, in folder: String) -> String {
+        "\(folder)\(number)" + (epoch == 0 ? "" : "-\(epoch)")
+    }
 
-    mutating func forgetAll() { self = Registers(epoch: epoch + 1) }
+    mutating func forgetAll() {
+        self = Registers(epoch: epoch + 1)
+    }
 
-    init(epoch: Int = 0) { self.epoch = epoch }
+    init(epoch: Int = 0) {
+        self.epoch = epoch
+    }
 
-    mutating func touch(_ key: String) { touched.append(key) }
+    mutating func touch(_ key: String) {
+        touched.append(key)
+    }
 
     struct Key: Hashable, Comparable {
         let datacenter: String
         let name: String
 
-        static func < (one: Key, other: Key) -> Bool { (one.datacenter, one.name) < (other.datacenter, other.name) }
+        static func < (one: Key, other: Key) -> Bool {
+            (one.datacenter, one.name) < (other.datacenter, other.name)
+        }
     }
 
     struct Operation {
@@ -247,25 +300,44 @@ struct Registers {
     }
 
     /// A client asks to write a value, or with nil to read.
-    mutating func begin(_ value: String?, _ key: String, in datacenter: String, by client: Int, at time: Duration)
-        -> Operation
-    {
-        let ticket = history.invoke(value.map { .put($0) } ?? .get, "\(datacenter):\(key)", by: client, at: time)
-        return Operation(ticket: ticket, epoch: epoch, value: value, key: Key(datacenter: datacenter, name: key))
+    mutating func begin(
+        _ value: String?,
+        _ key: String,
+        in datacenter: String,
+        by client: Int,
+        at time: Duration
+    ) -> Operation {
+        let ticket = history.invoke(
+            value.map { .put($0) } ?? .get,
+            "\(datacenter):\(key)",
+            by: client,
+            at: time
+        )
+
+        return Operation(
+            ticket: ticket,
+            epoch: epoch,
+            value: value,
+            key: Key(datacenter: datacenter, name: key)
+        )
     }
 
     mutating func end(_ operation: Operation, _ answer: HTTPAnswer, at time: Duration) {
         guard operation.epoch == epoch else { return }
+
         switch (answer.status, operation.value) {
         case (200, nil):
             values.insert(answer.text)
             history.complete(operation.ticket, .found(answer.text, modifyIndex: answer.index), at: time)
-        case (404, nil): history.complete(operation.ticket, .notFound, at: time)
-        case (_, nil), (400..<500, _): history.drop(operation.ticket)
+        case (404, nil):
+            history.complete(operation.ticket, .notFound, at: time)
+        case (_, nil), (400..<500, _):
+            history.drop(operation.ticket)
         case (200, _?):
             history.complete(operation.ticket, .done(answer.text.hasPrefix("true")), at: time)
             keys.insert(operation.key)
-        default: break
+        default:
+            break
         }
     }
 
@@ -273,14 +345,25 @@ struct Registers {
     mutating func flaw() -> String? {
         // A write without an answer that nobody has read changes nothing, but makes the search long.
         history.drop { operation in
-            if case .put(let value) = operation.action, operation.completedAt == nil, !values.contains(value) {
+            if case .put(let value) = operation.action,
+                operation.completedAt == nil,
+                !values.contains(value)
+            {
                 return true
             }
-            if touched.isEmpty { return false }
+
+            if touched.isEmpty {
+                return false
+            }
+
             let key = operation.key.drop { $0 != ":" }.dropFirst()
             return touched.contains { $0.hasSuffix("/") ? key.hasPrefix($0) : key == $0 }
         }
-        if case .violated(let words) = LinearizabilityChecker.check(history) { return words }
+
+        if case .violated(let words) = LinearizabilityChecker.check(history) {
+            return words
+        }
+
         return nil
     }
 }

@@ -24,20 +24,26 @@ public enum LinearizabilityChecker {
         var byKey: [[KVHistory.Operation]] = []
         for operation in history.operations {
             let place = places.number(of: operation.key)
-            if place == byKey.count { byKey.append([]) }
+            if place == byKey.count {
+                byKey.append([])
+            }
             byKey[place].append(operation)
         }
+
         var verdict = Result.valid
         for operations in byKey {
             let key = operations[0].key
             var search = LinearizationSearch(KVStep.steps(of: operations), limit: limit)
             switch search.run() {
-            case .found: continue
-            case .limitReached: verdict = .unknown
+            case .found:
+                continue
+            case .limitReached:
+                verdict = .unknown
             case .none(let stuckAt):
                 return .violated("key \(key), \(operations.count) operations; no order explains \(operations[stuckAt])")
             }
         }
+
         return verdict
     }
 }
@@ -47,13 +53,17 @@ private struct Numbering {
     private struct Key: Hashable {
         let text: String
 
-        static func == (a: Key, b: Key) -> Bool { a.text.utf8.elementsEqual(b.text.utf8) }
+        static func == (a: Key, b: Key) -> Bool {
+            a.text.utf8.elementsEqual(b.text.utf8)
+        }
     }
 
     private var numbers: [Key: Int] = [:]
 
     mutating func number(of text: String) -> Int {
-        if let known = numbers[Key(text: text)] { return known }
+        if let known = numbers[Key(text: text)] {
+            return known
+        }
         numbers[Key(text: text)] = numbers.count
         return numbers.count - 1
     }
@@ -71,6 +81,7 @@ extension KVStep {
                 case .delete: .delete
                 case .cas(let value, let index): .cas(numbers.number(of: value), index: index)
                 }
+
             let outcome: Outcome =
                 switch operation.outcome {
                 case .found(let value, let index): .found(numbers.number(of: value), index: index)
@@ -78,14 +89,22 @@ extension KVStep {
                 case .done(let isDone): .done(isDone)
                 case .unknown: .unknown
                 }
+
             return KVStep(
-                action: action, outcome: outcome, invoked: operation.invoked,
-                completed: outcome == .unknown ? nil : operation.completed)
+                action: action,
+                outcome: outcome,
+                invoked: operation.invoked,
+                completed: outcome == .unknown ? nil : operation.completed
+            )
         }
     }
 
     fileprivate var told: (value: Int, index: UInt64)? {
-        if case .found(let value, let index) = outcome { (value, index) } else { nil }
+        if case .found(let value, let index) = outcome {
+            (value, index)
+        } else {
+            nil
+        }
     }
 
     /// The value that the operation sets.
@@ -150,7 +169,11 @@ struct LinearizationSearch {
         previous = Array(-1..<events.count)
         beginning = Array(repeating: 0, count: steps.count)
         end = Array(repeating: nil, count: steps.count)
-        configuration = Configuration(taken: Array(repeating: 0, count: steps.count / 64 + 1), register: KVRegister())
+        configuration = Configuration(
+            taken: Array(repeating: 0, count: steps.count / 64 + 1),
+            register: KVRegister()
+        )
+
         openEnds = 0
         for (place, event) in events.enumerated() where event >= 0 {
             if event % 2 == 0 {
@@ -167,21 +190,28 @@ struct LinearizationSearch {
         while openEnds > 0 {
             if place < events.count, events[place] % 2 == 0 {
                 place = take(events[place] / 2) ? next[0] : next[place]
-                if seen.count > limit { return .limitReached }
+                if seen.count > limit {
+                    return .limitReached
+                }
                 continue
             }
+
             if place < events.count, choices.count > mostTaken {
-                (mostTaken, stuckAt) = (choices.count, events[place] / 2)
+                mostTaken = choices.count
+                stuckAt = events[place] / 2
             }
+
             guard let step = undo() else { return .none(stuckAt: stuckAt) }
             place = next[beginning[step]]
         }
+
         return .found
     }
 
     /// Puts a step next in the order, if it fits and leads to a new configuration.
     private mutating func take(_ step: Int) -> Bool {
         guard let register = configuration.register.after(steps[step]) else { return false }
+
         let before = configuration.register
         let isForced = before.isUnchanged(by: steps[step])
         configuration.taken[step / 64] |= 1 << UInt64(step % 64)
@@ -190,12 +220,15 @@ struct LinearizationSearch {
             restore(step, before)
             return false
         }
+
         choices.append(Choice(step: step, before: before, isForced: isForced))
         unlink(beginning[step])
+
         if let end = end[step] {
             unlink(end)
             openEnds -= 1
         }
+
         return true
     }
 
@@ -207,9 +240,13 @@ struct LinearizationSearch {
                 relink(end)
                 openEnds += 1
             }
+
             relink(beginning[choice.step])
-            if !choice.isForced { return choice.step }
+            if !choice.isForced {
+                return choice.step
+            }
         }
+
         return nil
     }
 
@@ -220,12 +257,16 @@ struct LinearizationSearch {
 
     private mutating func unlink(_ place: Int) {
         next[previous[place]] = next[place]
-        if next[place] < events.count { previous[next[place]] = previous[place] }
+        if next[place] < events.count {
+            previous[next[place]] = previous[place]
+        }
     }
 
     private mutating func relink(_ place: Int) {
         next[previous[place]] = place
-        if next[place] < events.count { previous[next[place]] = place }
+        if next[place] < events.count {
+            previous[next[place]] = place
+        }
     }
 
     /// Leaves out writes with an unknown outcome that explain nothing: no read returned the value, and no check-and-set
@@ -238,10 +279,16 @@ struct LinearizationSearch {
             guard case .cas(_, let index) = step.action else { return false }
             return step.outcome == .done(false) || index > 0 && !told.contains(index)
         }
+
         guard !needsIndexes, Set(written).count == written.count else { return known }
+
         let seen = Set(steps.compactMap(\.told).map(\.value))
         return known.filter { number in
-            guard steps[number].outcome == .unknown, case .put(let value) = steps[number].action else { return true }
+            guard steps[number].outcome == .unknown,
+                case .put(let value) = steps[number].action
+            else {
+                return true
+            }
             return seen.contains(value)
         }
     }

@@ -41,87 +41,216 @@ public enum Action: Sendable {
     case run(String)
 
     /// The status of a check.
-    public enum Status: String, Sendable, CaseIterable { case passing, warning, critical }
+    public enum Status: String, Sendable, CaseIterable {
+        case passing, warning, critical
+    }
 }
 
 extension Action: Formed {
     package static let forms =
-        Fault.forms.map { $0.within({ .fault($0) }, { if case .fault(let fault) = $0 { fault } else { nil } }) }
-        + simulationForms + stateForms + otherForms
+        Fault.forms.map {
+            $0.within(
+                { .fault($0) },
+                {
+                    if case .fault(let fault) = $0 {
+                        fault
+                    } else {
+                        nil
+                    }
+                }
+            )
+        } + simulationForms + stateForms + otherForms
 
     /// The name in `heal` that stands for all steps.
     static let everything = "everything"
 
     private static let simulationForms: [Form<Action>] = [
-        Form("fail", "Starts a known failure, such as no-leader", .failure("fail", "Its name."), make: { .fail($0) }) {
-            if case .fail(let failure) = $0 { failure } else { nil }
+        Form(
+            "fail",
+            "Starts a known failure, such as no-leader",
+            .failure("fail", "Its name."),
+            make: { .fail($0) }
+        ) {
+            if case .fail(let failure) = $0 {
+                failure
+            } else {
+                nil
+            }
         },
         Form("wire", "Adds a wire rule", .wireRule("wire", "The rule."), make: { .wire($0) }) {
-            if case .wire(let rule) = $0 { rule } else { nil }
-        },
-        Form("heal", "Undoes what a step did", .text("heal", "The step's name, or everything."), make: { .heal($0) }) {
-            if case .heal(let step) = $0 { step } else { nil }
+            if case .wire(let rule) = $0 {
+                rule
+            } else {
+                nil
+            }
         },
         Form(
-            "stop", "Stops simulated clients, like kill -STOP; those that hold locks first",
+            "heal",
+            "Undoes what a step did",
+            .text("heal", "The step's name, or everything."),
+            make: { .heal($0) }
+        ) {
+            if case .heal(let step) = $0 {
+                step
+            } else {
+                nil
+            }
+        },
+        Form(
+            "stop",
+            "Stops simulated clients, like kill -STOP; those that hold locks first",
             .text("stop", "The name of their load."),
             Field.optional(.integer("clients", in: 1...10_000, "How many. Default: all.")),
             make: { .stop($0, clients: $1) }
-        ) { if case .stop(let load, let clients) = $0 { (load, clients) } else { nil } },
+        ) {
+            if case .stop(let load, let clients) = $0 {
+                (load, clients)
+            } else {
+                nil
+            }
+        },
         Form(
-            "advance", "Moves the clock", .duration("advance", in: Field<Duration>.aboveZero, "How far."),
+            "advance",
+            "Moves the clock",
+            .duration("advance", in: Field<Duration>.aboveZero, "How far."),
             make: { .advance($0) }
-        ) { if case .advance(let time) = $0 { time } else { nil } },
-        Form("run", "Runs a command; only in real time", .text("run", "The command, for sh."), make: { .run($0) }) {
-            if case .run(let command) = $0 { command } else { nil }
+        ) {
+            if case .advance(let time) = $0 {
+                time
+            } else {
+                nil
+            }
+        },
+        Form(
+            "run",
+            "Runs a command; only in real time",
+            .text("run", "The command, for sh."),
+            make: { .run($0) }
+        ) {
+            if case .run(let command) = $0 {
+                command
+            } else {
+                nil
+            }
         },
     ]
 
     private static let instances = Field.optional(
-        Field.integer("instances", in: 1...100_000, "How many instances. Default: all."))
+        Field.integer("instances", in: 1...100_000, "How many instances. Default: all.")
+    )
 
     static let deregistersAfter = Field.optional(
         .duration(
-            "deregisters_after", in: Field<Duration>.aboveZero,
-            "Consul removes an instance whose check has been critical for so long."))
+            "deregisters_after",
+            in: Field<Duration>.aboveZero,
+            "Consul removes an instance whose check has been critical for so long."
+        )
+    )
 
     private static let stateForms: [Form<Action>] = [
         Form(
-            "put", "Sets a key", .text("put", "The key."), .text("value", else: "", "Its value."),
+            "put",
+            "Sets a key",
+            .text("put", "The key."),
+            .text("value", else: "", "Its value."),
             make: { .put($0, value: $1) }
-        ) { if case .put(let key, let value) = $0 { (key, value) } else { nil } },
-        Form("delete", "Deletes a key, or a folder such as orders/", .text("delete", "The key."), make: { .delete($0) })
-        { if case .delete(let key) = $0 { key } else { nil } },
+        ) {
+            if case .put(let key, let value) = $0 {
+                (key, value)
+            } else {
+                nil
+            }
+        },
         Form(
-            "register", "Registers instances of a service, on the client agents in turn",
-            .text("register", "The service."), .integer("instances", in: 1...100_000, else: 1, "How many."),
-            deregistersAfter, make: { .register($0, instances: $1, deregistersAfter: $2) }
-        ) { if case .register(let service, let count, let time) = $0 { (service, count, time) } else { nil } },
+            "delete",
+            "Deletes a key, or a folder such as orders/",
+            .text("delete", "The key."),
+            make: { .delete($0) }
+        ) {
+            if case .delete(let key) = $0 {
+                key
+            } else {
+                nil
+            }
+        },
         Form(
-            "deregister", "Removes the first instances of a service", .text("deregister", "The service."), instances,
+            "register",
+            "Registers instances of a service, on the client agents in turn",
+            .text("register", "The service."),
+            .integer("instances", in: 1...100_000, else: 1, "How many."),
+            deregistersAfter,
+            make: { .register($0, instances: $1, deregistersAfter: $2) }
+        ) {
+            if case .register(let service, let count, let time) = $0 {
+                (service, count, time)
+            } else {
+                nil
+            }
+        },
+        Form(
+            "deregister",
+            "Removes the first instances of a service",
+            .text("deregister", "The service."),
+            instances,
             make: { .deregister($0, instances: $1) }
-        ) { if case .deregister(let service, let count) = $0 { (service, count) } else { nil } },
+        ) {
+            if case .deregister(let service, let count) = $0 {
+                (service, count)
+            } else {
+                nil
+            }
+        },
         Form(
-            "mark", "Sets the checks of the first instances of a service", .text("mark", "The service."),
-            .choice("status", "The status of their checks."), instances, make: { .mark($0, $1, instances: $2) }
-        ) { if case .mark(let service, let status, let count) = $0 { (service, status, count) } else { nil } },
+            "mark",
+            "Sets the checks of the first instances of a service",
+            .text("mark", "The service."),
+            .choice("status", "The status of their checks."),
+            instances,
+            make: { .mark($0, $1, instances: $2) }
+        ) {
+            if case .mark(let service, let status, let count) = $0 {
+                (service, status, count)
+            } else {
+                nil
+            }
+        },
     ]
 
     private static let otherForms: [Form<Action>] = [
         Form(
-            "request", "Sends a request", .text("request", "Method and path: PUT /v1/session/create."),
+            "request",
+            "Sends a request",
+            .text("request", "Method and path: PUT /v1/session/create."),
             .body("body", "Its body, a text or any JSON value."),
             Field.optional(.selector("to", "The agent that gets it.")),
             Field.optional(.text("token", "Its ACL token. Default: the scenario's.")),
             make: { .request($0, body: $1, to: $2, token: $3) }
-        ) { if case .request(let line, let body, let to, let token) = $0 { (line, body, to, token) } else { nil } },
+        ) {
+            if case .request(let line, let body, let to, let token) = $0 {
+                (line, body, to, token)
+            } else {
+                nil
+            }
+        },
         Form("save", "Saves a snapshot", .text("save", "A name for it."), make: { .save($0) }) {
-            if case .save(let name) = $0 { name } else { nil }
+            if case .save(let name) = $0 {
+                name
+            } else {
+                nil
+            }
         },
         Form(
-            "restore", "Restores a snapshot", .text("restore", "The name of a saved one, or a file."),
+            "restore",
+            "Restores a snapshot",
+            .text("restore", "The name of a saved one, or a file."),
             make: { .restore($0) }
-        ) { if case .restore(let name) = $0 { name } else { nil } },
+        ) {
+            if case .restore(let name) = $0 {
+                name
+            } else {
+                nil
+            }
+        },
     ]
 
     /// Takes the line of a request apart: `PUT /v1/session/create`.
@@ -133,9 +262,12 @@ extension Action: Formed {
     /// True if a step can undo the action after a time.
     var canBeUndone: Bool {
         switch self {
-        case .fault(let fault): fault.takesLifetime
-        case .fail, .wire, .stop: true
-        case .heal, .put, .delete, .register, .deregister, .mark, .request, .save, .restore, .advance, .run: false
+        case .fault(let fault):
+            fault.takesLifetime
+        case .fail, .wire, .stop:
+            true
+        case .heal, .put, .delete, .register, .deregister, .mark, .request, .save, .restore, .advance, .run:
+            false
         }
     }
 }
@@ -143,7 +275,9 @@ extension Action: Formed {
 extension Field<Failure> {
     fileprivate static func failure(_ name: String, _ summary: String) -> Self {
         Field<String>.text(name, summary).converted { (text) throws(SettingError) in
-            do throws(SettingError) { return try Failure.find(text) } catch {
+            do throws(SettingError) {
+                return try Failure.find(text)
+            } catch {
                 throw SettingError(error.reason, field: name)
             }
         } back: {
@@ -156,10 +290,19 @@ extension Field<String> {
     /// The body of a request: a text, or a JSON value, whose text it becomes.
     fileprivate static func body(_ name: String, _ summary: String) -> Self {
         Field<JSONValue>.value(name, else: .string(""), summary).converted { value in
-            if case .string(let text) = value { text } else { value.compact }
+            if case .string(let text) = value {
+                text
+            } else {
+                value.compact
+            }
         } back: { text in
-            guard let value = JSONValue.reading(Array(text.utf8)), case .object = value, value.fitsFile(levels: 20)
-            else { return .string(text) }
+            guard let value = JSONValue.reading(Array(text.utf8)),
+                case .object = value,
+                value.fitsFile(levels: 20)
+            else {
+                return .string(text)
+            }
+
             return value
         }
     }
@@ -172,10 +315,14 @@ extension JSONValue {
         case .object(let members):
             levels > 0 && Set(members.map(\.name)).count == members.count
                 && members.allSatisfy { $0.value.fitsFile(levels: levels - 1) }
-        case .array(let elements): levels > 0 && elements.allSatisfy { $0.fitsFile(levels: levels - 1) }
-        case .number(let text): Double(text)?.isFinite ?? false
-        case .bool, .string: true
-        case .null: false
+        case .array(let elements):
+            levels > 0 && elements.allSatisfy { $0.fitsFile(levels: levels - 1) }
+        case .number(let text):
+            Double(text)?.isFinite ?? false
+        case .bool, .string:
+            true
+        case .null:
+            false
         }
     }
 }

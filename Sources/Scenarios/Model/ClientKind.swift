@@ -69,13 +69,20 @@ extension ClientKind {
                 NearestWord.hint(for: name, among: Self.names) ?? "; there are \(Self.names.joined(separator: ", "))"
             throw SettingError("there is no client \(GoQuote.quote(name))\(near)")
         }
+
         let document: LocatedDocument
-        do throws(LocatedDocument.Failure) { document = try LocatedDocument(parsing: file, lists: ["task"]) } catch {
+        do throws(LocatedDocument.Failure) {
+            document = try LocatedDocument(parsing: file, lists: ["task"])
+        } catch {
             throw SettingError("\(name).hcl:\(error)")
         }
-        do throws(SettingError) { try self.init(document.value, at: "") } catch {
+
+        do throws(SettingError) {
+            try self.init(document.value, at: "")
+        } catch {
             throw SettingError("\(name).hcl:\(document.locate(error))")
         }
+
         self.name = name
     }
 }
@@ -83,9 +90,14 @@ extension ClientKind {
 extension ClientKind: Formed {
     package static let forms: [Form<Self>] = [
         Form(
-            "client", "A well-known client", .text("about", "What it is."), .text("version", "The measured version."),
-            .text("measured", "The day of the measurement."), Field.list("task", upTo: 10, "What it asks."),
-            make: { ClientKind(about: $0, version: $1, measured: $2, tasks: $3) })
+            "client",
+            "A well-known client",
+            .text("about", "What it is."),
+            .text("version", "The measured version."),
+            .text("measured", "The day of the measurement."),
+            Field.list("task", upTo: 10, "What it asks."),
+            make: { ClientKind(about: $0, version: $1, measured: $2, tasks: $3) }
+        )
     ]
 }
 
@@ -96,34 +108,58 @@ extension ClientKind.Task: Formed {
 
     private static func pauses(_ texts: [String]) throws -> [ClosedRange<Duration>] {
         try texts.map { text in
-            let times = try text.split(separator: " ").filter { $0 != "to" }.map { try GoDuration.parse(String($0)) }
+            let times = try text.split(separator: " ")
+                .filter { $0 != "to" }
+                .map { try GoDuration.parse(String($0)) }
             guard let first = times.first, let last = times.last, times.count < 3, first <= last else {
                 throw SettingError("must be a duration, or a range such as 1s to 3s", field: "pauses")
             }
+
             return first...last
         }
     }
 
     static let forms: [Form<Self>] = [
         Form(
-            "task", "Requests that follow each other", .texts("asks", upTo: 10, "The requests of a round."),
+            "task",
+            "Requests that follow each other",
+            .texts("asks", upTo: 10, "The requests of a round."),
             .duration("every", else: .zero, "The time from one round to the next."),
-            time("blocks", "The wait of its last request, a blocking query."), time("timeout", "Its patience."),
-            Field<[String]>.texts("pauses", upTo: 20, "The pauses after errors: 1s, or 1s to 3s.").converted(
-                Self.pauses), time("starts_again_after", "Then the pauses begin again."),
+            time("blocks", "The wait of its last request, a blocking query."),
+            time("timeout", "Its patience."),
+            Field<[String]>.texts(
+                "pauses",
+                upTo: 20,
+                "The pauses after errors: 1s, or 1s to 3s."
+            ).converted(Self.pauses),
+            time("starts_again_after", "Then the pauses begin again."),
             .flag("keeps_index", "Goes on with its index after an error."),
             .flag("repeats_request", "Repeats only the failed request."),
-            .texts("gives_up_at", upTo: 10, "Statuses that end a round."), time("gives_up_after", "The longest round."),
+            .texts("gives_up_at", upTo: 10, "Statuses that end a round."),
+            time("gives_up_after", "The longest round."),
             .texts("forgets_at", upTo: 10, "Statuses after which it forgets."),
             time("forgets_after", "The time after which it forgets."),
             .text("lock", else: "", "The lock that it holds."),
             .duration("ttl", else: .seconds(15), "The TTL of its session."),
             make: {
                 ClientKind.Task(
-                    asks: $0, every: $1, blocks: $2, timeout: $3, pauses: $4, startsAgainAfter: $5, keepsIndex: $6,
-                    repeatsRequest: $7, givesUpAt: $8, givesUpAfter: $9, forgetsAt: $10, forgetsAfter: $11, lock: $12,
-                    ttl: $13)
-            })
+                    asks: $0,
+                    every: $1,
+                    blocks: $2,
+                    timeout: $3,
+                    pauses: $4,
+                    startsAgainAfter: $5,
+                    keepsIndex: $6,
+                    repeatsRequest: $7,
+                    givesUpAt: $8,
+                    givesUpAfter: $9,
+                    forgetsAt: $10,
+                    forgetsAfter: $11,
+                    lock: $12,
+                    ttl: $13
+                )
+            }
+        )
     ]
 }
 
@@ -149,41 +185,65 @@ final class TaskRunner {
     private static let least = Duration.milliseconds(10)
 
     init(_ task: ClientKind.Task, of client: Client, service: String) {
-        (self.task, self.client, self.service) = (task, client, service)
+        self.task = task
+        self.client = client
+        self.service = service
     }
 
     func begin() {
-        (requests, roundBegan) = (task.asks, now)
-        if !task.lock.isEmpty, !client.holdsLock, !client.session.id.isEmpty { takeLock() } else { next() }
+        requests = task.asks
+        roundBegan = now
+
+        if !task.lock.isEmpty, !client.holdsLock, !client.session.id.isEmpty {
+            takeLock()
+        } else {
+            next()
+        }
     }
 
     private func next() {
         guard let request = requests.first else { return endRound() }
-        if request.contains("{session}"), client.session.id.isEmpty { return openSession() }
+
+        if request.contains("{session}"), client.session.id.isEmpty {
+            return openSession()
+        }
+
         let filled = ClientKind.fill(request, service, client.number).replacing("{session}", with: client.session.id)
         let words = filled.split(separator: " ").map(String.init)
         if words[0] == "DNS" {
             return client.resolve(words[2], words[1]) { [self] found, code in
                 guard let found, !found.isEmpty else { return fail(code) }
                 client.sight = .addresses(found.count)
-                if words[2].contains(service) { client.targets = found }
+                if words[2].contains(service) {
+                    client.targets = found
+                }
                 succeed()
             }
         }
+
         let blocks = requests.count == 1 && task.blocks != nil
         client.ask(
-            words[0], blocks ? blocking(words[1]) : words[1], within: task.timeout ?? Self.endless, fine: [200, 404]
+            words[0],
+            blocks ? blocking(words[1]) : words[1],
+            within: task.timeout ?? Self.endless,
+            fine: [200, 404]
         ) { [self] answer, isFine in
             if answer.status == 404, words[1].contains("/session/renew/") {
                 client.session.id = ""
                 client.holdsLock = false
                 return next()
             }
+
             guard isFine, !answer.isCut else { return fail("\(answer.status)") }
             // Clients take an answer with the same index for the end of their wait.
             let isNews = !blocks || index == 0 || answer.index != index
-            if blocks { index = answer.index < index ? 0 : answer.index }
-            if isNews { see(answer, of: words[1]) }
+            if blocks {
+                index = answer.index < index ? 0 : answer.index
+            }
+            if isNews {
+                see(answer, of: words[1])
+            }
+
             succeed(answer)
         }
     }
@@ -211,13 +271,17 @@ final class TaskRunner {
     private func succeed(_ answer: HTTPAnswer? = nil) {
         failingSince = nil
         requests.removeFirst()
+
         if let next = requests.first, next.contains("{name}") {
             // Catalogs are objects with a member for each name.
             let names = answer?.json.members.map(\.name) ?? []
-            if !names.contains(service), client.sight != .nothing { client.sight = .instances([]) }
+            if !names.contains(service), client.sight != .nothing {
+                client.sight = .instances([])
+            }
             requests =
                 names.map { next.replacing("{name}", with: PercentEncoding.encodePath($0)) } + requests.dropFirst()
         }
+
         next()
     }
 
@@ -225,24 +289,43 @@ final class TaskRunner {
         if failures.count == 0 || task.startsAgainAfter.map({ now - failures.since >= $0 }) ?? false {
             failures = (0, now)
         }
+
         failures.count += 1
-        if !task.keepsIndex { index = 0 }
+        if !task.keepsIndex {
+            index = 0
+        }
+
         let since = failingSince ?? now
         failingSince = since
-        if task.forgetsAt.contains(status) || task.forgetsAfter.map({ now - since >= $0 }) ?? false { forget() }
+
+        if task.forgetsAt.contains(status) || task.forgetsAfter.map({ now - since >= $0 }) ?? false {
+            forget()
+        }
+
         let range =
             task.pauses.isEmpty ? task.every...task.every : task.pauses[min(failures.count, task.pauses.count) - 1]
         let pause =
             range.lowerBound + client.random.duration(upTo: range.upperBound - range.lowerBound + .nanoseconds(1))
         let isRoundOver =
             task.givesUpAt.contains(status) || task.givesUpAfter.map { now + pause - roundBegan >= $0 } ?? false
-        if isRoundOver { return endRound() }
-        client.wait(max(Self.least, pause)) { [self] in if task.repeatsRequest { next() } else { begin() } }
+
+        if isRoundOver {
+            return endRound()
+        }
+
+        client.wait(max(Self.least, pause)) { [self] in
+            if task.repeatsRequest {
+                next()
+            } else {
+                begin()
+            }
+        }
     }
 
     private func forget() {
         client.holdsLock = false
         client.targets = []
+
         switch client.sight {
         case .instances: client.sight = .instances([])
         case .addresses: client.sight = .addresses(0)
@@ -262,15 +345,25 @@ final class TaskRunner {
     }
 
     private func takeLock() {
-        if task.lock.isEmpty { return next() }
+        if task.lock.isEmpty {
+            return next()
+        }
+
         let path = Client.path(of: ClientKind.fill(task.lock, service, client.number))
-        client.ask("PUT", path + "?acquire=" + client.session.id, "x", within: task.timeout ?? Self.endless) {
-            [self] answer, isFine in
+        client.ask(
+            "PUT",
+            path + "?acquire=" + client.session.id,
+            "x",
+            within: task.timeout ?? Self.endless
+        ) { [self] answer, isFine in
             guard isFine, !client.session.id.isEmpty else {
                 // It has expired meanwhile.
-                if answer.text.contains("invalid session") { client.session.id = "" }
+                if answer.text.contains("invalid session") {
+                    client.session.id = ""
+                }
                 return fail("\(answer.status)")
             }
+
             client.holdsLock = answer.text.hasPrefix("true")
             next()
         }

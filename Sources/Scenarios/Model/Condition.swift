@@ -25,8 +25,16 @@ struct Condition: Sendable {
 
         /// The kinds of clients that it can be measured of; nil for all.
         var clients: [String]? {
-            if self == .missing { return ["registrars"] }
-            let kinds = ["holders": ["lockers"], "backends": ["watchers", "resolvers"], "outdated": ["watchers"]]
+            if self == .missing {
+                return ["registrars"]
+            }
+
+            let kinds = [
+                "holders": ["lockers"],
+                "backends": ["watchers", "resolvers"],
+                "outdated": ["watchers"],
+            ]
+
             return kinds[rawValue].map { $0 + ["like"] }
         }
 
@@ -96,40 +104,61 @@ struct Condition: Sendable {
         let operators = Comparison.allCases.map(\.rawValue)
         let place = words.firstIndex { operators.contains($0) }
         let right = place.map { words[($0 + 1)...].joined(separator: " ") }
+
         if place == nil, let odd = words.first(where: { $0.allSatisfy("<=>!~".contains) }) {
             throw SettingError("unknown comparison \(odd); there are " + operators.joined(separator: ", "))
         }
+
         let sign = place.flatMap { Comparison(rawValue: words[$0]) }
-        if let place { words.removeSubrange(place...) }
+        if let place {
+            words.removeSubrange(place...)
+        }
+
         if words.count > 2, words[words.count - 2] == "in" {
             datacenter = words.last
             words.removeLast(2)
         } else {
             datacenter = nil
         }
+
         if right == nil, words == ["leader", "elected"] || words == ["no", "leader"] {
-            (measure, subject, bound) = (.leaders, "", .number(words[0] == "no" ? 0 : 1, .count))
+            measure = .leaders
+            subject = ""
+            bound = .number(words[0] == "no" ? 0 : 1, .count)
             comparison = words[0] == "no" ? .equal : .atLeast
             return
         }
+
         guard let first = words.first, let measure = Measure(rawValue: first), measure != .leaders else {
             throw Self.unknown(words.joined(separator: " "))
         }
+
         self.measure = measure
         subject = words.count > 2 && words[1] == "of" ? words[2...].joined(separator: " ") : ""
-        if words.last == "of" { throw SettingError("needs a name after of") }
+
+        if words.last == "of" {
+            throw SettingError("needs a name after of")
+        }
+
         guard words.count == 1 || !subject.isEmpty, (measure.subject != .none) || subject.isEmpty else {
             throw SettingError("expected a comparison such as < 5 after \(first), not \(words[1])")
         }
+
         if subject.isEmpty, [.load, .service, .key].contains(measure.subject) {
             throw SettingError("\(first) needs \(measure.subject.rawValue): \(first) of NAME")
         }
+
         guard let sign, let right else {
             throw SettingError("needs a comparison with \(operators.joined(separator: ", ")): \(text) < 5")
         }
-        if right.isEmpty { throw SettingError("needs a value after \(sign.rawValue)") }
+
+        if right.isEmpty {
+            throw SettingError("needs a value after \(sign.rawValue)")
+        }
+
         comparison = sign
         bound = try Self.value(right, for: measure)
+
         if subject.hasPrefix("/"), case .number(_, .perSecond) = bound {
             throw SettingError("needs a load, not a path; for paths there is journal { at_most_per_second }")
         }
@@ -141,12 +170,16 @@ struct Condition: Sendable {
         if let measure = text.split(separator: " ").dropFirst().first(where: { Measure(rawValue: String($0)) != nil }) {
             return SettingError("unknown condition; did you mean \(measure) of \(first)?")
         }
+
         let near =
             first == "leader"
-            ? words[0] : NearestWord.to(text, among: words) ?? NearestWord.to(String(first), among: words)
+            ? words[0]
+            : NearestWord.to(text, among: words) ?? NearestWord.to(String(first), among: words)
+
         return SettingError(
             "unknown condition; "
-                + (near.map { "did you mean \($0)?" } ?? "conditions begin with " + words.joined(separator: ", ")))
+                + (near.map { "did you mean \($0)?" } ?? "conditions begin with " + words.joined(separator: ", "))
+        )
     }
 
     private static func value(_ text: String, for measure: Measure) throws(SettingError) -> Value {
@@ -155,20 +188,38 @@ struct Condition: Sendable {
             case .text:
                 let isQuoted = text.utf8.count > 1 && text.first == "\"" && text.last == "\""
                 return .text(isQuoted ? String(text.dropFirst().dropLast()) : text)
-            case .duration: if let time = try? GoDuration.parse(text) { return .number(Double(time.nanoseconds), unit) }
-            case .count: if let number = UInt64(text) { return .number(Double(number), unit) }
-            case .percent: if let number = number(text, before: "%") { return .number(number, unit) }
-            case .perSecond: if let number = number(text, before: "/s") { return .number(number, unit) }
+            case .duration:
+                if let time = try? GoDuration.parse(text) {
+                    return .number(Double(time.nanoseconds), unit)
+                }
+            case .count:
+                if let number = UInt64(text) {
+                    return .number(Double(number), unit)
+                }
+            case .percent:
+                if let number = number(text, before: "%") {
+                    return .number(number, unit)
+                }
+            case .perSecond:
+                if let number = number(text, before: "/s") {
+                    return .number(number, unit)
+                }
             }
         }
+
         let forms = measure.units.map(\.rawValue).joined(separator: " or ")
         throw SettingError("\(measure.rawValue) must be compared with \(forms), not \(text)")
     }
 
     private static func number(_ text: String, before unit: String) -> Double? {
-        guard text.hasSuffix(unit), let number = Double(text.dropLast(unit.count)), number.isFinite, number >= 0 else {
+        guard text.hasSuffix(unit),
+            let number = Double(text.dropLast(unit.count)),
+            number.isFinite,
+            number >= 0
+        else {
             return nil
         }
+
         return number
     }
 
@@ -183,10 +234,14 @@ struct Condition: Sendable {
     /// Returns true if the condition can only hold, or only fail, whatever happens: `errors >= 0`.
     func isCertain(toHold isExpected: Bool, in scenario: Scenario) -> Bool {
         guard case .number(let bound, let unit) = bound, measure != .leaders else { return false }
+
         let clients = load(in: scenario).map { Double(scenario.loads[$0].clients.count) }
         let countsClients = [.holders, .outdated, .missing].contains(measure)
         let most = unit == .percent ? 100 : countsClients ? clients ?? .infinity : .infinity
-        let atLeast = bound <= 0, above = bound < 0, atMost = bound >= most, below = bound > most
+        let atLeast = bound <= 0
+        let above = bound < 0
+        let atMost = bound >= most
+        let below = bound > most
         return switch comparison {
         case .less: isExpected ? below : atLeast
         case .atMost: isExpected ? atMost : above

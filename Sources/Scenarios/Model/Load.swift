@@ -24,8 +24,14 @@ public struct Load: Sendable {
     public var habit: Habit?
 
     public init(
-        _ name: String, _ clients: Clients, at: Duration? = nil, after: String = "", via: Selector? = nil,
-        datacenter: String? = nil, token: String? = nil, habit: Habit? = nil
+        _ name: String,
+        _ clients: Clients,
+        at: Duration? = nil,
+        after: String = "",
+        via: Selector? = nil,
+        datacenter: String? = nil,
+        token: String? = nil,
+        habit: Habit? = nil
     ) {
         self.name = name
         self.clients = clients
@@ -75,7 +81,12 @@ public enum Clients: Sendable {
     ///
     /// A call fails if the caller knows no instance, or gets no answer in time or one with a status above 499.
     case callers(
-        Int, service: String, finds: Finder = .dns, rate: Rate = .perSecond(1), timeout: Duration = .seconds(1))
+        Int,
+        service: String,
+        finds: Finder = .dns,
+        rate: Rate = .perSecond(1),
+        timeout: Duration = .seconds(1)
+    )
 
     /// Behave as a well-known client does: `try .like(ClientKind(named: "traefik"), 300, service: "web")`.
     case like(ClientKind, Int = 1, service: String)
@@ -93,7 +104,9 @@ public enum Clients: Sendable {
     }
 
     /// How fresh a read has to be.
-    public enum Consistency: String, Sendable, CaseIterable { case `default`, consistent, stale }
+    public enum Consistency: String, Sendable, CaseIterable {
+        case `default`, consistent, stale
+    }
 }
 
 /// How often a client does something: `2/s`, `10/m` or `1/h`.
@@ -101,24 +114,42 @@ public struct Rate: Sendable, Equatable {
     /// The time from one request to the next.
     public let interval: Duration
 
-    private init(interval: Duration) { self.interval = interval }
+    private init(interval: Duration) {
+        self.interval = interval
+    }
 
-    public static func perSecond(_ count: Int) -> Rate { Rate(interval: .seconds(1) / max(1, count)) }
-    public static func perMinute(_ count: Int) -> Rate { Rate(interval: .seconds(60) / max(1, count)) }
-    public static func perHour(_ count: Int) -> Rate { Rate(interval: .seconds(3_600) / max(1, count)) }
+    public static func perSecond(_ count: Int) -> Rate {
+        Rate(interval: .seconds(1) / max(1, count))
+    }
+
+    public static func perMinute(_ count: Int) -> Rate {
+        Rate(interval: .seconds(60) / max(1, count))
+    }
+
+    public static func perHour(_ count: Int) -> Rate {
+        Rate(interval: .seconds(3_600) / max(1, count))
+    }
 }
 
 extension Rate: LosslessStringConvertible {
     private static let units: [(name: String, length: Duration)] = [
-        ("s", .seconds(1)), ("m", .seconds(60)), ("h", .seconds(3_600)),
+        ("s", .seconds(1)),
+        ("m", .seconds(60)),
+        ("h", .seconds(3_600)),
     ]
+
     static let form = "a rate such as \"2/s\" or \"10/m\""
 
     public init?(_ text: String) {
         let parts = text.split(separator: "/", omittingEmptySubsequences: false)
-        guard parts.count == 2, let count = Int(parts[0]), (1...1_000).contains(count),
+        guard parts.count == 2,
+            let count = Int(parts[0]),
+            (1...1_000).contains(count),
             let unit = Self.units.first(where: { $0.name == parts[1] })
-        else { return nil }
+        else {
+            return nil
+        }
+
         interval = unit.length / count
     }
 
@@ -133,87 +164,216 @@ extension Rate: LosslessStringConvertible {
 extension Load: Formed {
     package static let forms: [Form<Self>] = [
         Form(
-            "load", "Simulated clients", .text("name", "A name, for conditions and reports."),
+            "load",
+            "Simulated clients",
+            .text("name", "A name, for conditions and reports."),
             Field.optional(
                 .duration(
-                    "at", in: .zero...Scenario.lengths.upperBound,
-                    "When they begin, since the story began. Default: before it.")),
+                    "at",
+                    in: .zero...Scenario.lengths.upperBound,
+                    "When they begin, since the story began. Default: before it."
+                )
+            ),
             .text("after", else: "", "They begin once a step is over, or a condition holds."),
-            Field.optional(.selector("via", "The agents that they use in turn. Default: the client agents.")),
-            Field.optional(.text("datacenter", "The datacenter that they use. Default: that of the agents.")),
+            Field.optional(
+                .selector(
+                    "via",
+                    "The agents that they use in turn. Default: the client agents."
+                )
+            ),
+            Field.optional(
+                .text(
+                    "datacenter",
+                    "The datacenter that they use. Default: that of the agents."
+                )
+            ),
             Field.optional(.text("token", "Their ACL token. Default: the scenario's.")),
-            Field.optional(.choice("habit", "A bad habit. Default: none.")), Field<Clients>.inlined,
+            Field.optional(.choice("habit", "A bad habit. Default: none.")),
+            Field<Clients>.inlined,
             make: { name, at, after, via, datacenter, token, habit, clients in
-                if at != nil, !after.isEmpty { throw SettingError("cannot be combined with at", field: "after") }
+                if at != nil, !after.isEmpty {
+                    throw SettingError("cannot be combined with at", field: "after")
+                }
                 if case .like = clients, habit != nil {
                     throw SettingError("cannot be combined with like", field: "habit")
                 }
+
                 return Load(
-                    name, clients, at: at, after: after, via: via, datacenter: datacenter, token: token, habit: habit)
-            }, parts: { ($0.name, $0.at, $0.after, $0.via, $0.datacenter, $0.token, $0.habit, $0.clients) })
+                    name,
+                    clients,
+                    at: at,
+                    after: after,
+                    via: via,
+                    datacenter: datacenter,
+                    token: token,
+                    habit: habit
+                )
+            },
+            parts: { ($0.name, $0.at, $0.after, $0.via, $0.datacenter, $0.token, $0.habit, $0.clients) }
+        )
     ]
 }
 
 extension Clients: Formed {
-    private static func count(_ name: String) -> Field<Int> { .integer(name, in: 1...100_000, "How many clients.") }
+    private static func count(_ name: String) -> Field<Int> {
+        .integer(name, in: 1...100_000, "How many clients.")
+    }
+
     private static let service = Field<String>.text("service", "The service.")
+
     private static let rate = Field<Rate>.spelled(
-        "rate", as: Rate.form, else: .perSecond(1), "How often each of them does it: 2/s, 10/m.")
+        "rate",
+        as: Rate.form,
+        else: .perSecond(1),
+        "How often each of them does it: 2/s, 10/m."
+    )
+
     private static let watchRate = Field<Rate>.spelled(
-        "rate", as: Rate.form, else: .perSecond(10), "How often each of them asks at most: 2/s, 10/m.")
+        "rate",
+        as: Rate.form,
+        else: .perSecond(10),
+        "How often each of them asks at most: 2/s, 10/m."
+    )
 
     package static let forms = keyForms + serviceForms
 
     private static let keyForms: [Form<Clients>] = [
         Form(
-            "writers", "Write to keys in a folder", count("writers"), .text("keys", "The folder: orders/."), rate,
+            "writers",
+            "Write to keys in a folder",
+            count("writers"),
+            .text("keys", "The folder: orders/."),
+            rate,
             make: { .writers($0, keys: $1, rate: $2) }
-        ) { if case .writers(let count, let keys, let rate) = $0 { (count, keys, rate) } else { nil } },
+        ) {
+            if case .writers(let count, let keys, let rate) = $0 {
+                (count, keys, rate)
+            } else {
+                nil
+            }
+        },
         Form(
-            "readers", "Read the keys that writers write", count("readers"), .text("keys", "The folder: orders/."),
-            rate, .choice("consistency", else: .default, "How fresh the answers have to be."),
+            "readers",
+            "Read the keys that writers write",
+            count("readers"),
+            .text("keys", "The folder: orders/."),
+            rate,
+            .choice("consistency", else: .default, "How fresh the answers have to be."),
             make: { .readers($0, keys: $1, rate: $2, $3) }
-        ) { if case .readers(let count, let keys, let rate, let how) = $0 { (count, keys, rate, how) } else { nil } },
+        ) {
+            if case .readers(let count, let keys, let rate, let how) = $0 {
+                (count, keys, rate, how)
+            } else {
+                nil
+            }
+        },
         Form(
-            "watchers", "Follow a key", count("watchers"), .text("key", "The key."), watchRate,
+            "watchers",
+            "Follow a key",
+            count("watchers"),
+            .text("key", "The key."),
+            watchRate,
             make: { .keyWatchers($0, key: $1, rate: $2) }
-        ) { if case .keyWatchers(let count, let key, let rate) = $0 { (count, key, rate) } else { nil } },
+        ) {
+            if case .keyWatchers(let count, let key, let rate) = $0 {
+                (count, key, rate)
+            } else {
+                nil
+            }
+        },
         Form(
-            "lockers", "Take a lock, work under it, release it, and begin again", count("lockers"),
+            "lockers",
+            "Take a lock, work under it, release it, and begin again",
+            count("lockers"),
             .text("lock", "The lock's key."),
-            .duration("holds", in: Field<Duration>.aboveZero, else: .seconds(10), "How long the work takes."),
+            .duration(
+                "holds",
+                in: Field<Duration>.aboveZero,
+                else: .seconds(10),
+                "How long the work takes."
+            ),
             .duration("ttl", in: sessions, else: .seconds(15), "The TTL of the session."),
             make: { .lockers($0, lock: $1, holds: $2, ttl: $3) }
-        ) { if case .lockers(let count, let lock, let time, let ttl) = $0 { (count, lock, time, ttl) } else { nil } },
+        ) {
+            if case .lockers(let count, let lock, let time, let ttl) = $0 {
+                (count, lock, time, ttl)
+            } else {
+                nil
+            }
+        },
     ]
 
     private static let serviceForms: [Form<Clients>] = [
         Form(
-            "watchers", "Follow the instances of a service", count("watchers"), service, watchRate,
+            "watchers",
+            "Follow the instances of a service",
+            count("watchers"),
+            service,
+            watchRate,
             make: { .watchers($0, service: $1, rate: $2) }
-        ) { if case .watchers(let count, let service, let rate) = $0 { (count, service, rate) } else { nil } },
-        Form(
-            "registrars", "Register an instance each and send its heartbeats", count("registrars"), service,
-            .duration(
-                "ttl", in: Duration.seconds(1)...Scenario.lengths.upperBound, else: .seconds(15), "The check's TTL."),
-            Action.deregistersAfter, make: { .registrars($0, service: $1, ttl: $2, deregistersAfter: $3) }
         ) {
-            if case .registrars(let count, let name, let ttl, let time) = $0 { (count, name, ttl, time) } else { nil }
+            if case .watchers(let count, let service, let rate) = $0 {
+                (count, service, rate)
+            } else {
+                nil
+            }
         },
         Form(
-            "resolvers", "Look a service up in DNS", count("resolvers"), service, rate,
-            make: { .resolvers($0, service: $1, rate: $2) }
-        ) { if case .resolvers(let count, let service, let rate) = $0 { (count, service, rate) } else { nil } },
+            "registrars",
+            "Register an instance each and send its heartbeats",
+            count("registrars"),
+            service,
+            .duration(
+                "ttl",
+                in: Duration.seconds(1)...Scenario.lengths.upperBound,
+                else: .seconds(15),
+                "The check's TTL."
+            ),
+            Action.deregistersAfter,
+            make: { .registrars($0, service: $1, ttl: $2, deregistersAfter: $3) }
+        ) {
+            if case .registrars(let count, let name, let ttl, let time) = $0 {
+                (count, name, ttl, time)
+            } else {
+                nil
+            }
+        },
         Form(
-            "callers", "Call the instances of a service", count("callers"), service,
+            "resolvers",
+            "Look a service up in DNS",
+            count("resolvers"),
+            service,
+            rate,
+            make: { .resolvers($0, service: $1, rate: $2) }
+        ) {
+            if case .resolvers(let count, let service, let rate) = $0 {
+                (count, service, rate)
+            } else {
+                nil
+            }
+        },
+        Form(
+            "callers",
+            "Call the instances of a service",
+            count("callers"),
+            service,
             Field<String>.text(
-                "finds", else: "dns", "How they find them: dns, dns once, blocking query, or as a well-known client."
-            ).converted {
+                "finds",
+                else: "dns",
+                "How they find them: dns, dns once, blocking query, or as a well-known client."
+            )
+            .converted {
                 try Finder($0)
             } back: {
                 $0.name
-            }, rate,
-            .duration("timeout", in: Field<Duration>.aboveZero, else: .seconds(1), "How long they wait for an answer."),
+            },
+            rate,
+            .duration(
+                "timeout",
+                in: Field<Duration>.aboveZero,
+                else: .seconds(1),
+                "How long they wait for an answer."
+            ),
             make: { .callers($0, service: $1, finds: $2, rate: $3, timeout: $4) }
         ) {
             if case .callers(let count, let service, let finds, let rate, let time) = $0 {
@@ -223,14 +383,23 @@ extension Clients: Formed {
             }
         },
         Form(
-            "like", "Behave as a well-known client",
+            "like",
+            "Behave as a well-known client",
             Field<String>.text("like", "Its name: traefik.").converted {
                 try ClientKind(named: $0)
             } back: {
                 $0.name
-            }, .integer("count", in: 1...10_000, else: 1, "How many clients."), service,
+            },
+            .integer("count", in: 1...10_000, else: 1, "How many clients."),
+            service,
             make: { .like($0, $1, service: $2) }
-        ) { if case .like(let kind, let count, let service) = $0 { (kind, count, service) } else { nil } },
+        ) {
+            if case .like(let kind, let count, let service) = $0 {
+                (kind, count, service)
+            } else {
+                nil
+            }
+        },
     ]
 
     /// The TTLs that Consul allows.
@@ -242,7 +411,8 @@ extension Clients: Formed {
         case .watchers(_, let service, _), .resolvers(_, let service, _), .callers(_, let service, _, _, _),
             .like(_, _, let service):
             service
-        case .writers, .readers, .keyWatchers, .lockers, .registrars: nil
+        case .writers, .readers, .keyWatchers, .lockers, .registrars:
+            nil
         }
     }
 
@@ -267,7 +437,9 @@ extension Clients: Formed {
 
 extension Clients.Finder {
     private static let names: [(name: String, finder: Self)] = [
-        ("dns", .dns), ("dns once", .dnsOnce), ("blocking query", .blockingQuery),
+        ("dns", .dns),
+        ("dns once", .dnsOnce),
+        ("blocking query", .blockingQuery),
     ]
 
     fileprivate init(_ name: String) throws(SettingError) {
@@ -275,7 +447,10 @@ extension Clients.Finder {
             self = known.finder
             return
         }
-        do throws(SettingError) { self = .like(try ClientKind(named: name)) } catch {
+
+        do throws(SettingError) {
+            self = .like(try ClientKind(named: name))
+        } catch {
             let all = (Self.names.map(\.name) + ClientKind.names).joined(separator: ", ")
             throw SettingError("must be one of \(all), not \(GoQuote.quote(name))", field: "finds")
         }

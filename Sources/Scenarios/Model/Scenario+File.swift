@@ -16,7 +16,9 @@ extension Scenario {
         }
 
         /// The line of a part: `step[2]`; 0 without a file.
-        func line(of part: String) -> Int { document?.locate(SettingError("", field: part)).line ?? 0 }
+        func line(of part: String) -> Int {
+            document?.locate(SettingError("", field: part)).line ?? 0
+        }
     }
 
     private static let mostBytes = 4 << 20
@@ -27,22 +29,37 @@ extension Scenario {
     /// - Parameter name: the file's name, for errors and reports.
     /// - Throws: `SettingError` with a line for each mistake: `outage.hcl:12:8: crash: must be a string, not 3`.
     public init(parsing text: String, name: String = "") throws(SettingError) {
-        guard text.utf8.count <= Self.mostBytes else { throw SettingError("the file is larger than 4 MiB") }
+        guard text.utf8.count <= Self.mostBytes else {
+            throw SettingError("the file is larger than 4 MiB")
+        }
+
         var source = Source(name: name)
         let document: LocatedDocument
         do throws(LocatedDocument.Failure) {
             document = try LocatedDocument(
-                parsing: Array(text.utf8), lists: ["instances", "given", "load", "step", "expect"])
-        } catch { throw source.locate(error) }
+                parsing: Array(text.utf8),
+                lists: ["instances", "given", "load", "step", "expect"]
+            )
+        } catch {
+            throw source.locate(error)
+        }
+
         source.document = document
         var file = document.value
+
         // Editors find the schema there.
-        if case .object(let members) = file { file = .object(members.filter { $0.name != "$schema" }) }
-        do throws(SettingError) { try self.init(file, at: "") } catch {
+        if case .object(let members) = file {
+            file = .object(members.filter { $0.name != "$schema" })
+        }
+
+        do throws(SettingError) {
+            try self.init(file, at: "")
+        } catch {
             let mistakes = [error] + Self.mistakes(in: file).filter { $0 != error }
             let lines = mistakes.prefix(Self.mostMistakes).map(document.locate).sorted { $0.line < $1.line }
             throw SettingError(lines.map { source.locate($0).reason }.joined(separator: "\n"))
         }
+
         self.source = source
         _ = try located { () throws(SettingError) in try ResolvedScenario(self) }
     }
@@ -50,12 +67,20 @@ extension Scenario {
     /// Returns what is wrong with each part of a file on its own, and the names that no part has.
     private static func mistakes(in file: JSONValue) -> [SettingError] {
         func mistake<Part: Formed>(_: Part.Type, _ json: JSONValue, at path: String) -> SettingError? {
-            do throws(SettingError) { _ = try Part(json, at: path) } catch { return error }
+            do throws(SettingError) {
+                _ = try Part(json, at: path)
+            } catch {
+                return error
+            }
             return nil
         }
+
         func mistakes<Part: Formed>(_ part: Part.Type, in list: String) -> [SettingError] {
-            (file[list]?.elements ?? []).enumerated().compactMap { mistake(part, $1, at: "\(list)[\($0)]") }
+            (file[list]?.elements ?? []).enumerated().compactMap {
+                mistake(part, $1, at: "\(list)[\($0)]")
+            }
         }
+
         let names = forms[0].members.map(\.name)
         let strays = file.members.filter { !names.contains($0.name) }.prefix(mostMistakes)
         let unknown = strays.compactMap { mistake(Self.self, .object([$0]), at: "") }
@@ -65,7 +90,9 @@ extension Scenario {
 
     /// Adds line and column to the errors of the closure, if the scenario comes from a file.
     func located<Value>(_ body: () throws(SettingError) -> Value) throws(SettingError) -> Value {
-        do throws(SettingError) { return try body() } catch {
+        do throws(SettingError) {
+            return try body()
+        } catch {
             throw source.document.map { source.locate($0.locate(error)) } ?? error
         }
     }
@@ -74,23 +101,40 @@ extension Scenario {
     public var text: String {
         let json = json
         // HCL takes ${ for an expression.
-        guard case .object(let members) = json, !json.compact.contains("${") else { return json.prettyJSON + "\n" }
+        guard case .object(let members) = json,
+            !json.compact.contains("${")
+        else {
+            return json.prettyJSON + "\n"
+        }
+
         var lines: [String] = []
         var wasBlock = true
         for (name, value) in members {
             let blocks: [JSONValue]
-            if case .array(let elements) = value { blocks = elements } else { blocks = name == "config" ? [value] : [] }
+            if case .array(let elements) = value {
+                blocks = elements
+            } else {
+                blocks = name == "config" ? [value] : []
+            }
+
             for block in blocks.isEmpty ? [value] : blocks {
                 if blocks.isEmpty {
                     lines.append("\(name) = \(value.hcl)")
                 } else {
-                    if !wasBlock || name == "config" { lines.append("") }
+                    if !wasBlock || name == "config" {
+                        lines.append("")
+                    }
                     lines.append("\(name) \(block.hclBlock)")
                 }
+
                 wasBlock = !blocks.isEmpty
             }
-            if !blocks.isEmpty { wasBlock = false }
+
+            if !blocks.isEmpty {
+                wasBlock = false
+            }
         }
+
         return lines.joined(separator: "\n") + "\n"
     }
 
@@ -105,26 +149,39 @@ extension JSONValue {
         switch self {
         case .object(let members):
             members.isEmpty ? "{}" : "{ " + members.map { "\($0.hclName) = \($1.hcl)" }.joined(separator: ", ") + " }"
-        case .array(let elements): "[" + elements.map(\.hcl).joined(separator: ", ") + "]"
-        case .string(let text): GoQuote.quote(text)
-        default: compact
+        case .array(let elements):
+            "[" + elements.map(\.hcl).joined(separator: ", ") + "]"
+        case .string(let text):
+            GoQuote.quote(text)
+        default:
+            compact
         }
     }
 
     /// The members as the body of a block, with the member `name` as its label.
     fileprivate var hclBlock: String {
         guard case .object(let members) = self else { return hcl }
+
         let label = self["name"].map { $0.compact + " " } ?? ""
         let rest = members.filter { $0.name != "name" }.map { "\($0.hclName) = \($1.hcl)" }
         let line = label + "{ " + rest.joined(separator: "  ") + " }"
-        if line.count <= 100 { return line }
+        if line.count <= 100 {
+            return line
+        }
+
         return label + "{\n" + rest.map { "  \($0)\n" }.joined() + "}"
     }
 
     /// The value as JSON in one line.
     package var compact: String { String(decoding: json, as: UTF8.self) }
-    package static func number(_ number: Int) -> JSONValue { .number("\(number)") }
-    static func seconds(_ time: Duration) -> JSONValue { .number(String(time.inSeconds)) }
+
+    package static func number(_ number: Int) -> JSONValue {
+        .number("\(number)")
+    }
+
+    static func seconds(_ time: Duration) -> JSONValue {
+        .number(String(time.inSeconds))
+    }
 }
 
 extension String {
@@ -135,10 +192,15 @@ extension String {
     }
 }
 
-extension UInt8 { fileprivate var isLetter: Bool { (UInt8(ascii: "a")...UInt8(ascii: "z")).contains(self | 0x20) } }
+extension UInt8 {
+    fileprivate var isLetter: Bool { (UInt8(ascii: "a")...UInt8(ascii: "z")).contains(self | 0x20) }
+}
 
 extension JSONValue: ExpressibleByStringLiteral, ExpressibleByDictionaryLiteral {
-    package init(stringLiteral text: String) { self = .string(text) }
+    package init(stringLiteral text: String) {
+        self = .string(text)
+    }
+
     package init(dictionaryLiteral members: (String, JSONValue)...) {
         self = .object(members.map { (name: $0, value: $1) })
     }

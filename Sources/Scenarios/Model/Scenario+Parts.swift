@@ -7,7 +7,9 @@ public struct Given: Sendable {
     public var action: Action
 
     /// - Parameter action: what is done once the cluster has its leaders.
-    public init(_ action: Action) { self.action = action }
+    public init(_ action: Action) {
+        self.action = action
+    }
 }
 
 /// Something that happens in the story.
@@ -34,8 +36,14 @@ public struct Step: Sendable {
 
     /// Makes a step.
     public init(
-        named name: String = "", at: Duration? = nil, after: String = "", wait: Duration = .zero, times: Int = 1,
-        every: Duration = .zero, _ action: Action, for lasts: Duration? = nil
+        named name: String = "",
+        at: Duration? = nil,
+        after: String = "",
+        wait: Duration = .zero,
+        times: Int = 1,
+        every: Duration = .zero,
+        _ action: Action,
+        for lasts: Duration? = nil
     ) {
         self.name = name
         self.at = at
@@ -50,32 +58,73 @@ public struct Step: Sendable {
 
 extension Given: Formed {
     package static let forms: [Form<Self>] = [
-        Form("given", "State at the start", Field<Action>.inlined, make: { Given($0) }, parts: { $0.action })
+        Form(
+            "given",
+            "State at the start",
+            Field<Action>.inlined,
+            make: { Given($0) },
+            parts: { $0.action }
+        )
     ]
 }
 
 extension Step: Formed {
     package static let forms: [Form<Self>] = [
         Form(
-            "step", "Something that happens", .text("name", else: "", "A name, for after and heal of other steps."),
-            Field.optional(.duration("at", in: .zero...Scenario.lengths.upperBound, "The time since the story began.")),
+            "step",
+            "Something that happens",
+            .text("name", else: "", "A name, for after and heal of other steps."),
+            Field.optional(
+                .duration(
+                    "at",
+                    in: .zero...Scenario.lengths.upperBound,
+                    "The time since the story began."
+                )
+            ),
             .text("after", else: "", "A step that has to be over, or a condition that has to hold."),
             .duration("wait", else: .zero, "The time to wait on top."),
             .integer("times", in: 1...10_000, else: 1, "How often it happens."),
             .duration("every", else: .zero, "The time from one repetition to the next."),
-            Field.optional(.duration("for", in: Field<Duration>.aboveZero, "The time after which it is undone.")),
+            Field.optional(
+                .duration(
+                    "for",
+                    in: Field<Duration>.aboveZero,
+                    "The time after which it is undone."
+                )
+            ),
             Field<Action>.inlined,
             make: { name, at, after, wait, times, every, lasts, action in
-                if at != nil, !after.isEmpty { throw SettingError("cannot be combined with at", field: "after") }
+                if at != nil, !after.isEmpty {
+                    throw SettingError("cannot be combined with at", field: "after")
+                }
+
                 if (times > 1) != (every > .zero) {
-                    throw SettingError("times and every belong together", field: times > 1 ? "times" : "every")
+                    throw SettingError(
+                        "times and every belong together",
+                        field: times > 1 ? "times" : "every"
+                    )
                 }
+
                 if lasts != nil, !action.canBeUndone {
-                    throw SettingError("\(action.formName) is over at once and cannot be undone", field: "for")
+                    throw SettingError(
+                        "\(action.formName) is over at once and cannot be undone",
+                        field: "for"
+                    )
                 }
+
                 return Step(
-                    named: name, at: at, after: after, wait: wait, times: times, every: every, action, for: lasts)
-            }, parts: { ($0.name, $0.at, $0.after, $0.wait, $0.times, $0.every, $0.lasts, $0.action) })
+                    named: name,
+                    at: at,
+                    after: after,
+                    wait: wait,
+                    times: times,
+                    every: every,
+                    action,
+                    for: lasts
+                )
+            },
+            parts: { ($0.name, $0.at, $0.after, $0.wait, $0.times, $0.every, $0.lasts, $0.action) }
+        )
     ]
 }
 
@@ -113,7 +162,12 @@ public struct Expect: Sendable {
     }
 
     /// The condition holds at the end. With `within`, it is never false for longer than that.
-    public init(_ condition: String, within limit: Duration? = nil, at: Duration? = nil, after: String = "") {
+    public init(
+        _ condition: String,
+        within limit: Duration? = nil,
+        at: Duration? = nil,
+        after: String = ""
+    ) {
         self.init(.that(condition, within: limit), at: at, after: after)
     }
 
@@ -136,34 +190,74 @@ public struct Expect: Sendable {
 extension Expect: Formed {
     package static let forms: [Form<Self>] = [
         Form(
-            "expect", "Something that must hold",
+            "expect",
+            "Something that must hold",
             Field.optional(
-                .duration("at", in: .zero...Scenario.lengths.upperBound, "Count from this time of the story.")),
-            .text("after", else: "", "Count once a step is over, or a condition holds."), Field<Claim>.inlined,
+                .duration(
+                    "at",
+                    in: .zero...Scenario.lengths.upperBound,
+                    "Count from this time of the story."
+                )
+            ),
+            .text("after", else: "", "Count once a step is over, or a condition holds."),
+            Field<Claim>.inlined,
             make: { at, after, claim in
-                if at != nil, !after.isEmpty { throw SettingError("cannot be combined with at", field: "after") }
+                if at != nil, !after.isEmpty {
+                    throw SettingError("cannot be combined with at", field: "after")
+                }
                 return Expect(claim, at: at, after: after)
-            }, parts: { ($0.at, $0.after, $0.claim) })
+            },
+            parts: { ($0.at, $0.after, $0.claim) }
+        )
     ]
 }
 
 extension Expect.Claim: Formed {
     package static let forms: [Form<Self>] = [
         Form(
-            "that", "Holds at the end; with a time, is never false for longer", .text("that", "The condition."),
+            "that",
+            "Holds at the end; with a time, is never false for longer",
+            .text("that", "The condition."),
             Field.optional(
-                .duration("within", in: Field<Duration>.aboveZero, "How long it may be false at a stretch.")),
+                .duration(
+                    "within",
+                    in: Field<Duration>.aboveZero,
+                    "How long it may be false at a stretch."
+                )
+            ),
             make: { .that($0, within: $1) }
-        ) { if case .that(let text, let limit) = $0 { (text, limit) } else { nil } },
+        ) {
+            if case .that(let text, let limit) = $0 {
+                (text, limit)
+            } else {
+                nil
+            }
+        },
         Form("always", "Holds all the time", .text("always", "The condition."), make: { .always($0) }) {
-            if case .always(let text) = $0 { text } else { nil }
+            if case .always(let text) = $0 {
+                text
+            } else {
+                nil
+            }
         },
         Form("never", "Never holds", .text("never", "The condition."), make: { .never($0) }) {
-            if case .never(let text) = $0 { text } else { nil }
+            if case .never(let text) = $0 {
+                text
+            } else {
+                nil
+            }
         },
         Form(
-            "journal", "Holds for the requests in the journal", .journalCheck("journal", "The check."),
+            "journal",
+            "Holds for the requests in the journal",
+            .journalCheck("journal", "The check."),
             make: { .journal($0.match, $0.expectation) }
-        ) { if case .journal(let match, let expectation) = $0 { JournalCheck(match, expectation) } else { nil } },
+        ) {
+            if case .journal(let match, let expectation) = $0 {
+                JournalCheck(match, expectation)
+            } else {
+                nil
+            }
+        },
     ]
 }

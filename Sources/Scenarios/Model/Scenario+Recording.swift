@@ -12,14 +12,26 @@ extension Scenario {
         var recorded = RecordedSteps(agents: try recording.agents())
         let replay = try Replay(recording)
         while try replay.step() {}
-        for (request, isDone) in zip(recording.requests, replay.successes) where isDone { recorded.add(request) }
-        let datacenters = recorded.datacenters, release = try recording.release()
+
+        for (request, isDone) in zip(recording.requests, replay.successes) where isDone {
+            recorded.add(request)
+        }
+
+        let datacenters = recorded.datacenters
+        let release = try recording.release()
         self.init(
-            "Recorded with seed \(recording.seed).", servers: datacenters[0].servers, clients: datacenters[0].clients,
+            "Recorded with seed \(recording.seed).",
+            servers: datacenters[0].servers,
+            clients: datacenters[0].clients,
             datacenters: datacenters.count == 1 ? "" : datacenters.map(\.text).joined(separator: ","),
-            consulVersion: release == .standard ? nil : release, configuration: Self.portable(recording.settings),
+            consulVersion: release == .standard ? nil : release,
+            configuration: Self.portable(recording.settings),
             token: try recording.managementToken()
-        ) { for step in recorded.steps { step } }
+        ) {
+            for step in recorded.steps {
+                step
+            }
+        }
         expectations = derivedExpectations(seed: recording.seed)
     }
 
@@ -27,10 +39,16 @@ extension Scenario {
     private func derivedExpectations(seed: UInt64) -> [Expect] {
         var draft = self
         draft.expectations = [Expect("leader elected", within: Self.lengths.upperBound)]
-        guard let run = try? draft.run(seed: seed), run.holds, let longest = run.checks.first?.longest else {
+        guard let run = try? draft.run(seed: seed),
+            run.holds,
+            let longest = run.checks.first?.longest
+        else {
             return []
         }
-        return [Expect("leader elected", within: .seconds(10 + 2 * (longest.nanoseconds / 1_000_000_000)))]
+
+        return [
+            Expect("leader elected", within: .seconds(10 + 2 * (longest.nanoseconds / 1_000_000_000)))
+        ]
     }
 
     /// The settings that mean something on another machine.
@@ -61,14 +79,25 @@ private struct RecordedSteps {
     /// Everything that clients have sent, to know the IDs that they chose themselves.
     private var sent = ""
 
-    init(agents: [Testbed.Agent]) { self.agents = agents }
+    init(agents: [Testbed.Agent]) {
+        self.agents = agents
+    }
 
     /// The steps. Only those that another one heals keep their names.
     var steps: [Step] {
-        let healed = found.compactMap { if case .heal(let name) = $0.action { name } else { nil } }
+        let healed = found.compactMap {
+            if case .heal(let name) = $0.action {
+                name
+            } else {
+                nil
+            }
+        }
+
         return found.map { step in
             var step = step
-            if !healed.contains(step.name) { step.name = "" }
+            if !healed.contains(step.name) {
+                step.name = ""
+            }
             return step
         }
     }
@@ -83,8 +112,12 @@ private struct RecordedSteps {
         }
     }
 
-    private mutating func add(_ action: Action, at time: Duration, named name: String = "", for lasts: Duration? = nil)
-    {
+    private mutating func add(
+        _ action: Action,
+        at time: Duration,
+        named name: String = "",
+        for lasts: Duration? = nil
+    ) {
         // The first step happens after a second.
         let shift = start ?? time - .seconds(1)
         start = shift
@@ -94,9 +127,11 @@ private struct RecordedSteps {
 
     mutating func add(_ request: Recording.Request) {
         guard request.method != "GET", request.method != "HEAD" else { return }
+
         let parts = request.target.split(separator: "/", omittingEmptySubsequences: true)
         guard request.agent == nil else { return addWrite(request, parts) }
         guard parts.count > 2, parts[0] == "sim" else { return }
+
         if request.method == "DELETE" {
             let name = parts.count > 3 ? String(parts[3]) : Action.everything
             if name == Action.everything || found.contains(where: { $0.name == name }) {
@@ -104,6 +139,7 @@ private struct RecordedSteps {
             }
             return
         }
+
         switch parts[2] {
         case "faults":
             guard let injection = try? Injection(body: request.body) else { return }
@@ -111,26 +147,44 @@ private struct RecordedSteps {
             add(.fault(injection.fault), at: request.time, named: "f\(faults)", for: injection.lifetime)
         case "failures":
             let name = JSONValue.reading(request.body)?.text("name") ?? ""
-            if let failure = Failure.named(name) { add(.fail(failure), at: request.time, named: failure.name) }
+            if let failure = Failure.named(name) {
+                add(.fail(failure), at: request.time, named: failure.name)
+            }
         case "wire":
-            if let rule = try? WireRule(json: request.body) { add(.wire(rule), at: request.time, named: rule.id) }
-        default: break
+            if let rule = try? WireRule(json: request.body) {
+                add(.wire(rule), at: request.time, named: rule.id)
+            }
+        default:
+            break
         }
     }
 
     private mutating func addWrite(_ request: Recording.Request, _ parts: [Substring]) {
-        guard let agent = request.agent, agents.indices.contains(agent), isRepeatable(request, parts),
+        guard let agent = request.agent,
+            agents.indices.contains(agent),
+            isRepeatable(request, parts),
             let body = Self.text(request.body)
-        else { return }
+        else {
+            return
+        }
+
         sent += request.target + body
         if let key = Self.key(of: request.target) {
-            return add(request.method == "DELETE" ? .delete(key) : .put(key, value: body), at: request.time)
+            return add(
+                request.method == "DELETE" ? .delete(key) : .put(key, value: body),
+                at: request.time
+            )
         }
+
         let isLocal = agents.count > 1 && parts.count > 1 && parts[1] == "agent"
         let to = isLocal ? try? Selector(agents[agent].name) : nil
         let line = "\(request.method) \(request.target)"
         let isHeartbeat = parts.count == 5 && parts[1...2] == ["agent", "check"] && parts[3] != "deregister"
-        if isHeartbeat, continues("\(agent) \(line) \(body)", at: request.time) { return }
+
+        if isHeartbeat, continues("\(agent) \(line) \(body)", at: request.time) {
+            return
+        }
+
         add(.request(line, body: body, to: to), at: request.time)
     }
 
@@ -139,8 +193,12 @@ private struct RecordedSteps {
     /// - Returns: false if it needs a step of its own.
     private mutating func continues(_ heartbeat: String, at time: Duration) -> Bool {
         if var series = heartbeats[heartbeat] {
-            let pause = time - series.last, step = found[series.step]
-            if pause < .milliseconds(1) { return true }
+            let pause = time - series.last
+            let step = found[series.step]
+            if pause < .milliseconds(1) {
+                return true
+            }
+
             if step.times == 1 || pause > step.every / 2 && pause < step.every * 3 / 2 {
                 series.last = time
                 heartbeats[heartbeat] = series
@@ -150,6 +208,7 @@ private struct RecordedSteps {
                 return found[series.step].every > .zero
             }
         }
+
         heartbeats[heartbeat] = (found.count, time, time)
         return false
     }
@@ -170,7 +229,9 @@ private struct RecordedSteps {
 
     /// False for sessions, and for IDs that the clients did not choose.
     private func isRepeatable(_ request: Recording.Request, _ parts: [Substring]) -> Bool {
-        if parts.count > 1, parts[1] == "session" { return false }
+        if parts.count > 1, parts[1] == "session" {
+            return false
+        }
         let words = request.target.split { !$0.isHexDigit && $0 != "-" }
         return words.allSatisfy { $0.count != 36 || sent.contains($0) }
     }

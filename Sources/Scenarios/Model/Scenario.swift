@@ -54,9 +54,16 @@ public struct Scenario: Sendable {
 
     /// Makes a scenario.
     public init(
-        _ about: String, servers: Int = 3, clients: Int = 0, datacenters: String = "",
-        consulVersion: ConsulRelease? = nil, configuration: String = "", token: String = "", lasts: Duration? = nil,
-        settles: Duration = .seconds(120), @ScenarioBuilder parts: () -> [any ScenarioPart]
+        _ about: String,
+        servers: Int = 3,
+        clients: Int = 0,
+        datacenters: String = "",
+        consulVersion: ConsulRelease? = nil,
+        configuration: String = "",
+        token: String = "",
+        lasts: Duration? = nil,
+        settles: Duration = .seconds(120),
+        @ScenarioBuilder parts: () -> [any ScenarioPart]
     ) {
         self.about = about
         self.servers = servers
@@ -67,7 +74,10 @@ public struct Scenario: Sendable {
         self.token = token
         self.lasts = lasts
         self.settles = settles
-        for part in parts() { part.add(to: &self) }
+
+        for part in parts() {
+            part.add(to: &self)
+        }
     }
 }
 
@@ -75,37 +85,90 @@ public struct Scenario: Sendable {
 extension Scenario: Formed {
     package static let forms: [Form<Self>] = [
         Form(
-            "scenario", "A scenario", .text("about", else: "", "The story in a sentence or two."),
+            "scenario",
+            "A scenario",
+            .text("about", else: "", "The story in a sentence or two."),
             .integer("servers", in: 1...9, else: 3, "The number of servers."),
             .integer("clients", in: 0...10_000, else: 0, "The number of client agents."),
-            .text("datacenters", else: "", "Several datacenters with servers and client agents: dc1=3+2,dc2=3."),
+            .text(
+                "datacenters",
+                else: "",
+                "Several datacenters with servers and client agents: dc1=3+2,dc2=3."
+            ),
             Field.optional(
-                .spelled("consul_version", as: ConsulRelease.form, "The Consul release that the agents behave as.")),
+                .spelled(
+                    "consul_version",
+                    as: ConsulRelease.form,
+                    "The Consul release that the agents behave as."
+                )
+            ),
             .configuration("config", "Settings of the agents, as in Consul's configuration files."),
             .value(
-                "instances", else: .null,
-                "Simulated programs of services, as in Consul's stanza simulation { instances }."),
+                "instances",
+                else: .null,
+                "Simulated programs of services, as in Consul's stanza simulation { instances }."
+            ),
             .text("token", else: "", "The ACL token of the steps, and of loads without their own."),
             Field.optional(.duration("lasts", in: Self.lengths, "The length of the story.")),
             .duration(
-                "settles", in: Self.lengths, else: .seconds(120),
-                "The time in which the cluster has to come to rest after everything was healed."),
-            Field.optional(.choice("concerns", "Exams leave the situation out for programs that don't use this.")),
-            Field.optional(.duration("starts_program", in: Self.lengths, "When an exam starts the program.")),
+                "settles",
+                in: Self.lengths,
+                else: .seconds(120),
+                "The time in which the cluster has to come to rest after everything was healed."
+            ),
+            Field.optional(
+                .choice(
+                    "concerns",
+                    "Exams leave the situation out for programs that don't use this."
+                )
+            ),
+            Field.optional(
+                .duration(
+                    "starts_program",
+                    in: Self.lengths,
+                    "When an exam starts the program."
+                )
+            ),
             Field.list("given", upTo: 1_000, "The cluster's state at the start, in order."),
-            Field.list("load", upTo: 100, "Simulated clients."), Field.list("step", upTo: 10_000, "What happens."),
+            Field.list("load", upTo: 100, "Simulated clients."),
+            Field.list("step", upTo: 10_000, "What happens."),
             Field.list("expect", upTo: 100, "What must hold."),
             make: {
-                about, servers, clients, datacenters, release, config, instances, token, lasts, settles, concern, late,
-                given, loads, steps, claims in
+                about,
+                servers,
+                clients,
+                datacenters,
+                release,
+                config,
+                instances,
+                token,
+                lasts,
+                settles,
+                concern,
+                late,
+                given,
+                loads,
+                steps,
+                claims in
                 var scenario = Scenario(
-                    about, servers: servers, clients: clients, datacenters: datacenters, consulVersion: release,
-                    configuration: config, token: token, lasts: lasts, settles: settles
+                    about,
+                    servers: servers,
+                    clients: clients,
+                    datacenters: datacenters,
+                    consulVersion: release,
+                    configuration: config,
+                    token: token,
+                    lasts: lasts,
+                    settles: settles
                 ) {}
-                (scenario.concerns, scenario.startsProgram) = (concern, late)
+
+                scenario.concerns = concern
+                scenario.startsProgram = late
+
                 if instances != .null, !config.isEmpty, JSONValue.reading(Array(config.utf8)) == nil {
                     throw SettingError("must be a block, as there are instances", field: "config")
                 }
+
                 scenario.instances = instances
                 scenario.given = given
                 scenario.loads = loads
@@ -115,8 +178,21 @@ extension Scenario: Formed {
             }
         ) {
             (
-                $0.about, $0.servers, $0.clients, $0.datacenters, $0.consulVersion, $0.configuration, $0.instances,
-                $0.token, $0.lasts, $0.settles, $0.concerns, $0.startsProgram, $0.given, $0.loads, $0.steps,
+                $0.about,
+                $0.servers,
+                $0.clients,
+                $0.datacenters,
+                $0.consulVersion,
+                $0.configuration,
+                $0.instances,
+                $0.token,
+                $0.lasts,
+                $0.settles,
+                $0.concerns,
+                $0.startsProgram,
+                $0.given,
+                $0.loads,
+                $0.steps,
                 $0.expectations
             )
         }
@@ -124,7 +200,10 @@ extension Scenario: Formed {
 
     /// The settings of the agents, with the instances.
     package var settings: String {
-        if instances == .null { return configuration }
+        if instances == .null {
+            return configuration
+        }
+
         let groups = (instances.elements.isEmpty ? [instances] : instances.elements).map { group in
             (name: group.text("name"), value: JSONValue.object(group.members.filter { $0.name != "name" }))
         }
@@ -146,8 +225,13 @@ extension Field<String> {
             default: json.prettyJSON
             }
         } back: { text in
-            if text.isEmpty { return .null }
-            if case .object(let members)? = JSONValue.reading(Array(text.utf8)) { return .object(members) }
+            if text.isEmpty {
+                return .null
+            }
+            if case .object(let members)? = JSONValue.reading(Array(text.utf8)) {
+                return .object(members)
+            }
+
             return .string(text)
         }
     }
@@ -161,20 +245,53 @@ public protocol ScenarioPart: Sendable {
     func add(to scenario: inout Scenario)
 }
 
-extension Given: ScenarioPart { public func add(to scenario: inout Scenario) { scenario.given.append(self) } }
+extension Given: ScenarioPart {
+    public func add(to scenario: inout Scenario) {
+        scenario.given.append(self)
+    }
+}
 
-extension Load: ScenarioPart { public func add(to scenario: inout Scenario) { scenario.loads.append(self) } }
+extension Load: ScenarioPart {
+    public func add(to scenario: inout Scenario) {
+        scenario.loads.append(self)
+    }
+}
 
-extension Step: ScenarioPart { public func add(to scenario: inout Scenario) { scenario.steps.append(self) } }
+extension Step: ScenarioPart {
+    public func add(to scenario: inout Scenario) {
+        scenario.steps.append(self)
+    }
+}
 
-extension Expect: ScenarioPart { public func add(to scenario: inout Scenario) { scenario.expectations.append(self) } }
+extension Expect: ScenarioPart {
+    public func add(to scenario: inout Scenario) {
+        scenario.expectations.append(self)
+    }
+}
 
 /// Collects the parts of a scenario.
 @resultBuilder public enum ScenarioBuilder {
-    public static func buildExpression(_ part: any ScenarioPart) -> [any ScenarioPart] { [part] }
-    public static func buildBlock(_ parts: [any ScenarioPart]...) -> [any ScenarioPart] { parts.flatMap { $0 } }
-    public static func buildArray(_ parts: [[any ScenarioPart]]) -> [any ScenarioPart] { parts.flatMap { $0 } }
-    public static func buildOptional(_ parts: [any ScenarioPart]?) -> [any ScenarioPart] { parts ?? [] }
-    public static func buildEither(first: [any ScenarioPart]) -> [any ScenarioPart] { first }
-    public static func buildEither(second: [any ScenarioPart]) -> [any ScenarioPart] { second }
+    public static func buildExpression(_ part: any ScenarioPart) -> [any ScenarioPart] {
+        [part]
+    }
+
+    public static func buildBlock(_ parts: [any ScenarioPart]...) -> [any ScenarioPart] {
+        parts.flatMap { $0 }
+    }
+
+    public static func buildArray(_ parts: [[any ScenarioPart]]) -> [any ScenarioPart] {
+        parts.flatMap { $0 }
+    }
+
+    public static func buildOptional(_ parts: [any ScenarioPart]?) -> [any ScenarioPart] {
+        parts ?? []
+    }
+
+    public static func buildEither(first: [any ScenarioPart]) -> [any ScenarioPart] {
+        first
+    }
+
+    public static func buildEither(second: [any ScenarioPart]) -> [any ScenarioPart] {
+        second
+    }
 }

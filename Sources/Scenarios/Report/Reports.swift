@@ -15,19 +15,24 @@ enum JUnit {
             <testsuite name="\(title)" tests="\(cases.count)" failures="\(cases.count { $0.failure != nil })">
 
             """
+
         if !raftMultipliers.isEmpty {
             let value = Set(raftMultipliers).sorted().map(String.init).joined(separator: ",")
             xml += "  <properties><property name=\"raft_multiplier\" value=\"\(value)\"/></properties>\n"
         }
+
         for (name, failure, skipped) in cases {
             xml += "  <testcase classname=\"\(title)\" name=\"\(escape(name))\""
             guard let failure else {
                 xml += skipped.map { ">\n    <skipped message=\"\(escape($0))\"/>\n  </testcase>\n" } ?? "/>\n"
                 continue
             }
-            let (message, details) = (escape(failure.message), escape(failure.details))
+
+            let message = escape(failure.message)
+            let details = escape(failure.details)
             xml += ">\n    <failure message=\"\(message)\">\(details)</failure>\n  </testcase>\n"
         }
+
         return xml + "</testsuite>\n"
     }
 
@@ -44,6 +49,7 @@ enum JUnit {
             default: escaped.unicodeScalars.append(scalar)
             }
         }
+
         return escaped
     }
 }
@@ -85,8 +91,10 @@ extension ScenarioRun {
         let others =
             flaws.map { (name: $0, found: Optional($0), gap: String?.none) } + [("comes to rest", trouble?.reason, nil)]
         return JUnit.xml(
-            title, raftMultipliers: [raftMultiplier],
-            (expected + others).map { ($0.name, $0.found.map { ($0, description) }, $0.gap) })
+            title,
+            raftMultipliers: [raftMultiplier],
+            (expected + others).map { ($0.name, $0.found.map { ($0, description) }, $0.gap) }
+        )
     }
 
     private var value: JSONValue { value(with: []) }
@@ -94,23 +102,38 @@ extension ScenarioRun {
     /// - Parameter others: loads that are no part of the scenario.
     private func value(with others: [JSONValue]) -> JSONValue {
         var members: [(name: String, value: JSONValue)] = [
-            ("scenario", .string(title)), ("about", .string(scenario.about)), ("seed", .number("\(seed)")),
-            ("result", .string(outcome.rawValue)), ("seconds", .seconds(lasted)), ("command", .string(command)),
-            ("raft_multiplier", .number(raftMultiplier)), ("trace", .string(trace)),
-            ("agents", .array(agents.indices.map(agent))), ("instances", .array(instances.map(instance))),
+            ("scenario", .string(title)),
+            ("about", .string(scenario.about)),
+            ("seed", .number("\(seed)")),
+            ("result", .string(outcome.rawValue)),
+            ("seconds", .seconds(lasted)),
+            ("command", .string(command)),
+            ("raft_multiplier", .number(raftMultiplier)),
+            ("trace", .string(trace)),
+            ("agents", .array(agents.indices.map(agent))),
+            ("instances", .array(instances.map(instance))),
             ("loads", .array(scenario.loads.indices.map(load) + others)),
-            ("faults", .array(timeline.faults.map { band($0) })), ("links", .array(links.map(change))),
-            ("steps", .array(steps)), ("locks", .array(timeline.locks.map { lock($0) })),
+            ("faults", .array(timeline.faults.map { band($0) })),
+            ("links", .array(links.map(change))),
+            ("steps", .array(steps)),
+            ("locks", .array(timeline.locks.map { lock($0) })),
             ("expectations", .array(scenario.expectations.indices.map(expectation) + otherFlaws)),
         ]
-        if let healed { members.append(("healed_at", .seconds(healed))) }
-        if let reason = trouble?.reason { members.append(("reason", .string(reason))) }
+
+        if let healed {
+            members.append(("healed_at", .seconds(healed)))
+        }
+        if let reason = trouble?.reason {
+            members.append(("reason", .string(reason)))
+        }
+
         return .object(members)
     }
 
     private func agent(_ number: Int) -> JSONValue {
         [
-            "name": .string(agents[number].name), "datacenter": .string(agents[number].datacenter),
+            "name": .string(agents[number].name),
+            "datacenter": .string(agents[number].datacenter),
             "role": agents[number].isServer ? "server" : "client",
             "states": .array(timeline.states[number].map(\.json)),
         ]
@@ -121,16 +144,23 @@ extension ScenarioRun {
             Timeline.State(since: max(.zero, since - began), phase: phase, term: term, server: nil).json
         }
         return [
-            "name": .string(instance.name), "service": .string(instance.service), "at": .string(instance.agent),
-            "datacenter": .string(instance.datacenter), "http": .string(instance.address), "role": "instance",
-            "states": .array(states), "calls": load(instance.name, "", clients: 1, events(calls[instance.name] ?? [])),
+            "name": .string(instance.name),
+            "service": .string(instance.service),
+            "at": .string(instance.agent),
+            "datacenter": .string(instance.datacenter),
+            "http": .string(instance.address),
+            "role": "instance",
+            "states": .array(states),
+            "calls": load(instance.name, "", clients: 1, events(calls[instance.name] ?? [])),
         ]
     }
 
     private func band(_ fault: Timeline.Band) -> JSONValue {
         [
-            "what": .string(fault.what), "detail": .string(fault.detail),
-            "agents": .array(fault.agents.map { .string($0) }), "from": .seconds(fault.from),
+            "what": .string(fault.what),
+            "detail": .string(fault.detail),
+            "agents": .array(fault.agents.map { .string($0) }),
+            "from": .seconds(fault.from),
             "to": .seconds(fault.to ?? lasted),
         ]
     }
@@ -141,14 +171,18 @@ extension ScenarioRun {
 
     private func lock(_ lock: Timeline.Band) -> JSONValue {
         [
-            "key": .string(lock.what), "holder": .string(lock.agents.first ?? ""), "from": .seconds(lock.from),
+            "key": .string(lock.what),
+            "holder": .string(lock.agents.first ?? ""),
+            "from": .seconds(lock.from),
             "to": .seconds(lock.to ?? lasted),
         ]
     }
 
     /// The steps, and the loads that began during the story.
     private var steps: [JSONValue] {
-        let steps = timeline.steps.map { (at: $0.at, what: scenario.steps[$0.step].what, part: "step[\($0.step)]") }
+        let steps = timeline.steps.map {
+            (at: $0.at, what: scenario.steps[$0.step].what, part: "step[\($0.step)]")
+        }
         let loads = lateLoads.map { late in
             (at: late.at, what: "\(scenario.loads[late.load].name) begins", part: "load[\(late.load)]")
         }
@@ -161,15 +195,23 @@ extension ScenarioRun {
     private func expectation(_ number: Int) -> JSONValue {
         let check = checks[number]
         return [
-            "what": .string(scenario.expectations[number].text), "holds": .bool(check.brokenAt == nil),
-            "found": .string(check.finding), "at": check.brokenAt.map { .seconds($0) } ?? .null,
+            "what": .string(scenario.expectations[number].text),
+            "holds": .bool(check.brokenAt == nil),
+            "found": .string(check.finding),
+            "at": check.brokenAt.map { .seconds($0) } ?? .null,
             "line": .number(scenario.source.line(of: "expect[\(number)]")),
         ]
     }
 
     private var otherFlaws: [JSONValue] {
         flaws.map {
-            ["what": .string($0), "holds": .bool(false), "found": "", "at": .seconds(lasted), "line": .number(0)]
+            [
+                "what": .string($0),
+                "holds": .bool(false),
+                "found": "",
+                "at": .seconds(lasted),
+                "line": .number(0),
+            ]
         }
     }
 
@@ -179,7 +221,11 @@ extension ScenarioRun {
     private func load(_ number: Int) -> JSONValue {
         let load = scenario.loads[number]
         return self.load(
-            load.name, load.clients.json.memberText, clients: load.clients.count, requests.filter { $0.load == number })
+            load.name,
+            load.clients.json.memberText,
+            clients: load.clients.count,
+            requests.filter { $0.load == number }
+        )
     }
 
     /// Requests from the journal, as those of a client.
@@ -187,11 +233,18 @@ extension ScenarioRun {
         requests.flatMap { request -> [RequestEvent] in
             let at = request.at - began
             guard at >= .zero else { return [] }
+
             let question = RequestEvent(at: at, load: 0, client: 0, answer: nil)
             guard let took = request.took else { return [question] }
+
             let words = "\(request.method) \(request.path): \(request.why)"
             let ending = RequestEvent.Answer(
-                isError: request.hasFailed, status: request.status ?? 0, took: took, words: String(words.prefix(200)))
+                isError: request.hasFailed,
+                status: request.status ?? 0,
+                took: took,
+                words: String(words.prefix(200))
+            )
+
             return [question, RequestEvent(at: at + took, load: 0, client: 0, answer: ending)]
         }
     }
@@ -201,11 +254,19 @@ extension ScenarioRun {
         let states = observed.states.map { JSONValue.array([.seconds($0.at - began), .string($0.text)]) }
         let run = value(
             with: scenario.loads.isEmpty
-                ? [load("program", "", clients: 1, events(observed.requests + observed.calls))] : [])
+                ? [load("program", "", clients: 1, events(observed.requests + observed.calls))]
+                : []
+        )
+
         return .object(run.members + [("states", .array(states))])
     }
 
-    private func load(_ name: String, _ what: String, clients: Int, _ events: [RequestEvent]) -> JSONValue {
+    private func load(
+        _ name: String,
+        _ what: String,
+        clients: Int,
+        _ events: [RequestEvent]
+    ) -> JSONValue {
         let slot = max(.seconds(1), lasted / Self.slots)
         var slots: [Int: (requests: Int, errors: Int, slowest: Duration)] = [:]
         var failures: [JSONValue] = []
@@ -215,28 +276,45 @@ extension ScenarioRun {
                 slots[place, default: (0, 0, .zero)].requests += 1
                 continue
             }
+
             slots[place, default: (0, 0, .zero)].slowest = max(slots[place]?.slowest ?? .zero, answer.took)
             guard answer.isError else { continue }
+
             slots[place, default: (0, 0, .zero)].errors += 1
             guard failures.count < Self.mostFailures else { continue }
+
             let parts = answer.words.split(separator: ": ", maxSplits: 1).map { JSONValue.string(String($0)) }
             failures.append(
                 .array([
-                    .seconds(event.at), .number(event.client + 1), parts.first ?? "", .number(answer.status),
-                    parts.last ?? "", .seconds(answer.took),
-                ]))
+                    .seconds(event.at),
+                    .number(event.client + 1),
+                    parts.first ?? "",
+                    .number(answer.status),
+                    parts.last ?? "",
+                    .seconds(answer.took),
+                ])
+            )
         }
+
         let counts = slots.keys.sorted().map { place in
             let slot = (at: slot * place, sums: slots[place] ?? (0, 0, .zero))
             return JSONValue.array([
-                .seconds(slot.at), .number(slot.sums.requests), .number(slot.sums.errors), .seconds(slot.sums.slowest),
+                .seconds(slot.at),
+                .number(slot.sums.requests),
+                .number(slot.sums.errors),
+                .seconds(slot.sums.slowest),
             ])
         }
+
         return [
-            "name": .string(name), "what": .string(what), "clients": .number(clients),
+            "name": .string(name),
+            "what": .string(what),
+            "clients": .number(clients),
             "requests": .number(slots.values.reduce(0) { $0 + $1.requests }),
-            "errors": .number(slots.values.reduce(0) { $0 + $1.errors }), "slot": .seconds(slot),
-            "slots": .array(counts), "failures": .array(failures),
+            "errors": .number(slots.values.reduce(0) { $0 + $1.errors }),
+            "slot": .seconds(slot),
+            "slots": .array(counts),
+            "failures": .array(failures),
         ]
     }
 }
@@ -245,6 +323,11 @@ extension Timeline.State {
     /// The state as `[since, phase, term]`, and for a client agent also the server that it asks.
     fileprivate var json: JSONValue {
         .array(
-            [.seconds(since), .string(phase.rawValue), .number("\(term)")] + (server.map { [.number("\($0)")] } ?? []))
+            [
+                .seconds(since),
+                .string(phase.rawValue),
+                .number("\(term)"),
+            ] + (server.map { [.number("\($0)")] } ?? [])
+        )
     }
 }

@@ -6,9 +6,18 @@ extension ScenarioRun: CustomStringConvertible {
     /// The result for a person: what was broken, what happened before, and how to repeat it.
     public var description: String {
         var lines = [summary]
-        if case (.impossible, let reason)? = trouble { return (lines + ["  " + reason]).joined(separator: "\n") }
-        for (_, text, at) in broken { lines.append("  broken at \(Self.time(at)): \(text)") }
-        if case (.unsettled, let reason)? = trouble { lines.append("  \(reason)") }
+        if case (.impossible, let reason)? = trouble {
+            return (lines + ["  " + reason]).joined(separator: "\n")
+        }
+
+        for (_, text, at) in broken {
+            lines.append("  broken at \(Self.time(at)): \(text)")
+        }
+
+        if case (.unsettled, let reason)? = trouble {
+            lines.append("  \(reason)")
+        }
+
         if holds {
             lines += zip(scenario.expectations, checks).map { "  \($0.text): \($1.finding)" }
         } else {
@@ -16,6 +25,7 @@ extension ScenarioRun: CustomStringConvertible {
             lines += events(before: broken.first?.at ?? lasted).map { "    \(Self.time($0.at))  \($0.text)" }
             lines.append("  Repeat it: " + command)
         }
+
         return lines.joined(separator: "\n")
     }
 
@@ -31,6 +41,7 @@ extension ScenarioRun: CustomStringConvertible {
             case .unsettled: "did not come to rest"
             case .impossible: "cannot be played"
             }
+
         let load = count == 0 ? "" : ", \(count) requests, \(errors) errors"
         let missing = scenario.steps.count - Set(timeline.steps.map(\.step)).count
         let steps = missing == 0 ? "" : ", \(missing) of \(scenario.steps.count) steps did not happen"
@@ -56,7 +67,9 @@ extension ScenarioRun: CustomStringConvertible {
     /// A word as a shell reads it.
     package static func quoted(_ word: String) -> String {
         let isPlain = !word.isEmpty && word.allSatisfy { $0.isLetter || $0.isNumber || "-_./:=,@%+".contains($0) }
-        if isPlain { return word }
+        if isPlain {
+            return word
+        }
         let parts = word.split(separator: "'", omittingEmptySubsequences: false)
         return "'" + parts.joined(separator: #"'\''"#) + "'"
     }
@@ -70,22 +83,33 @@ extension ScenarioRun: CustomStringConvertible {
         var events = [(at: Duration.zero, text: "the story begins")]
         events += timeline.steps.map { (at: $0.at, text: "step \($0.step + 1): \(scenario.steps[$0.step].what)") }
         events += lateLoads.map { (at: $0.at, text: "\(scenario.loads[$0.load].name) begins") }
+
         for (agent, states) in timeline.states.enumerated() {
             for (last, state) in zip(states, states.dropFirst()) where state.phase != last.phase {
                 let term = state.phase == .leader ? " in term \(state.term)" : ""
                 events.append((state.since, "\(agents[agent].name): \(state.phase.rawValue)\(term)"))
             }
         }
+
         for fault in timeline.faults {
-            if let to = fault.to, to > fault.from { events.append((to, "\(fault.name) is over")) }
+            if let to = fault.to, to > fault.from {
+                events.append((to, "\(fault.name) is over"))
+            }
         }
-        let sorted = events.filter { $0.at <= end }.enumerated().sorted { ($0.1.at, $0.0) < ($1.1.at, $1.0) }
+
+        let sorted =
+            events
+            .filter { $0.at <= end }
+            .enumerated()
+            .sorted { ($0.1.at, $0.0) < ($1.1.at, $1.0) }
+
         // The step that caused it all may have been long ago.
         let cause = sorted.dropLast(Self.maxBufferedEvents).last { $0.element.text.hasPrefix("step ") }
         events = ([cause].compactMap { $0 } + sorted.suffix(Self.maxBufferedEvents)).map(\.element)
-        return zip(events, events.dropFirst().map(\.at) + [end + .nanoseconds(1)]).flatMap { event, next in
-            [event] + errors(from: event.at, to: next)
-        }
+        return zip(
+            events,
+            events.dropFirst().map(\.at) + [end + .nanoseconds(1)]
+        ).flatMap { event, next in [event] + errors(from: event.at, to: next) }
     }
 
     /// The errors of each load in a part of the story.
@@ -95,19 +119,24 @@ extension ScenarioRun: CustomStringConvertible {
             guard let answer = event.answer, answer.isError else { continue }
             errors[event.load, default: (event.at, answer.words, 0)].count += 1
         }
-        return errors.sorted { ($0.value.at, $0.key) < ($1.value.at, $1.key) }.map { load, sum in
-            let others = sum.count == 1 ? "" : " (and \(sum.count - 1) more)"
-            return (sum.at, "\(scenario.loads[load].name): \(sum.first)\(others)")
-        }
+
+        return
+            errors
+            .sorted { ($0.value.at, $0.key) < ($1.value.at, $1.key) }
+            .map { load, sum in
+                let others = sum.count == 1 ? "" : " (and \(sum.count - 1) more)"
+                return (sum.at, "\(scenario.loads[load].name): \(sum.first)\(others)")
+            }
     }
 }
 
 extension ScenarioRun {
     /// The loads that began during the story, in order.
     var lateLoads: [(load: Int, at: Duration)] {
-        timeline.loads.filter { $0.value >= .zero }.sorted { ($0.value, $0.key) < ($1.value, $1.key) }.map {
-            (load: $0.key, at: $0.value)
-        }
+        timeline.loads
+            .filter { $0.value >= .zero }
+            .sorted { ($0.value, $0.key) < ($1.value, $1.key) }
+            .map { (load: $0.key, at: $0.value) }
     }
 }
 

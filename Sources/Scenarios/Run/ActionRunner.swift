@@ -16,10 +16,14 @@ final class ActionRunner {
         var token: String?
 
         init(_ method: String, _ target: String, _ body: [UInt8] = []) {
-            (self.method, self.target, self.body) = (method, target, body)
+            self.method = method
+            self.target = target
+            self.body = body
         }
 
-        init(_ method: String, _ target: String, _ body: JSONValue) { self.init(method, target, body.json) }
+        init(_ method: String, _ target: String, _ body: JSONValue) {
+            self.init(method, target, body.json)
+        }
 
         var isForSimulation: Bool { target.hasPrefix("/sim/") }
     }
@@ -35,7 +39,9 @@ final class ActionRunner {
     /// How long a request is repeated that the cluster cannot carry out.
     private static let patience = 60
 
-    init(_ run: RunningScenario) { self.run = run }
+    init(_ run: RunningScenario) {
+        self.run = run
+    }
 
     typealias Done = (_ refusal: String?) -> Void
 
@@ -47,10 +53,20 @@ final class ActionRunner {
     ///   - done: called once, with the reason if the action is impossible.
     func carryOut(_ action: Action, of step: Int?, for time: Duration?, done: @escaping Done) {
         switch action {
-        case .fault(let fault): inject(fault, of: step, for: time, done)
+        case .fault(let fault):
+            inject(fault, of: step, for: time, done)
         case .fail(let failure):
-            if failure.name == Failure.startsEmpty.name { forgetLogs() }
-            start("/sim/v1/failures", ["name": .string(failure.name)], of: step, for: time, done) { [self] _ in
+            if failure.name == Failure.startsEmpty.name {
+                forgetLogs()
+            }
+
+            start(
+                "/sim/v1/failures",
+                ["name": .string(failure.name)],
+                of: step,
+                for: time,
+                done
+            ) { [self] _ in
                 (failure.name, show("failure", failure.name))
             }
         case .wire(var rule):
@@ -60,27 +76,46 @@ final class ActionRunner {
                 return (answer.text("id"), show("wire rule", rule.detail, on: agents, for: rule.lifetime))
             }
         case .heal(let name):
-            if let step = run.scenario.steps.firstIndex(where: { $0.name == name }) { undo(step) } else { healAll() }
+            if let step = run.scenario.steps.firstIndex(where: { $0.name == name }) {
+                undo(step)
+            } else {
+                healAll()
+            }
             done(nil)
         case .stop(let load, let count):
             let stopped = clients(of: load, upTo: count)
-            for client in stopped { client.isStopped = true }
+            for client in stopped {
+                client.isStopped = true
+            }
+
             let end = show("stop", "\(stopped.count) of \(load)")
             undo(step, after: time) {
                 end()
-                for client in stopped { client.isStopped = false }
+                for client in stopped {
+                    client.isStopped = false
+                }
             }
+
             done(nil)
         case .advance(let time):
-            send(Order("POST", "/sim/v1/clock/advance", ["by": .string(GoDuration.format(time))])) { done($0.refusal) }
-        case .run(let command): testbed.run(command) { done($0) }
+            send(
+                Order(
+                    "POST",
+                    "/sim/v1/clock/advance",
+                    ["by": .string(GoDuration.format(time))]
+                )
+            ) { done($0.refusal) }
+        case .run(let command):
+            testbed.run(command) { done($0) }
         case .save(let name):
             send(Order("GET", "/v1/snapshot")) { [self] answer in
                 snapshots[name] = answer.body
                 done(answer.refusal)
             }
-        case .restore(let name): restore(name, done)
-        case .put, .delete, .register, .deregister, .mark, .request: sendAll(orders(for: action, of: step), done)
+        case .restore(let name):
+            restore(name, done)
+        case .put, .delete, .register, .deregister, .mark, .request:
+            sendAll(orders(for: action, of: step), done)
         }
     }
 
@@ -88,36 +123,66 @@ final class ActionRunner {
     ///
     /// - Parameter time: the time after which it ends by itself.
     /// - Returns: a closure to call when it ends.
-    private func show(_ what: String, _ detail: String, on agents: [String] = [], for time: Duration? = nil) -> () ->
-        Void
-    {
-        let band = run.timeline.began(Timeline.Band(what: what, detail: detail, agents: agents, from: run.now))
+    private func show(
+        _ what: String,
+        _ detail: String,
+        on agents: [String] = [],
+        for time: Duration? = nil
+    ) -> () -> Void {
+        let band = run.timeline.began(
+            Timeline.Band(
+                what: what,
+                detail: detail,
+                agents: agents,
+                from: run.now
+            )
+        )
+
         let end = { [self] in run.timeline.ended(band, at: run.now) }
-        if let time { testbed.after(time, end) }
+        if let time {
+            testbed.after(time, end)
+        }
+
         return end
     }
 
     private func inject(_ fault: Fault, of step: Int?, for time: Duration?, _ done: @escaping Done) {
-        if case .transferLeadership(let to?) = fault, testbed.agents(for: to).allSatisfy(testbed.isLeader) {
+        if case .transferLeadership(let to?) = fault,
+            testbed.agents(for: to).allSatisfy(testbed.isLeader)
+        {
             return done(nil)
         }
+
         var losesLogs = if case .restart(_, wipingData: true, _, _, _) = fault { true } else { false }
         if case .upgrade(_, let release, _, _) = fault, !release.has(.writeAheadLog) {
             losesLogs = (run.scenario.consulVersion ?? .standard).has(.writeAheadLog)
         }
-        if losesLogs { forgetLogs() }
+        if losesLogs {
+            forgetLogs()
+        }
+
         var shown: (id: String, end: () -> Void) = ("", {})
         start("/sim/v1/faults", Injection(fault, lifetime: time).json, of: step) { [self] refusal in
             guard let limit = fault.longestWait, refusal == nil, time == nil else {
                 return done(refusal.map(fault.inScenario))
             }
+
             awaitEnd(of: fault.kind, shown.id, until: testbed.now + limit) { refusal in
                 shown.end()
                 done(refusal)
             }
         } show: { [self] answer in
-            let end = show(fault.kind, fault.detail, on: answer["agents"]?.elements.map(\.text) ?? [], for: time)
-            if fault.isMomentary { end() }
+            let end = show(
+                fault.kind,
+                fault.detail,
+                on: answer["agents"]?.elements.map(\.text) ?? [],
+                for: time
+            )
+
+            if fault.isMomentary {
+                end()
+            }
+
             shown = (answer.text("id"), end)
             return shown
         }
@@ -140,7 +205,11 @@ final class ActionRunner {
     /// - Parameter show: gets the answer, and shows in the report what has begun. Returns the last part of the path,
     ///   and a closure to call at the end.
     private func start(
-        _ path: String, _ body: JSONValue, of step: Int?, for time: Duration? = nil, _ done: @escaping Done,
+        _ path: String,
+        _ body: JSONValue,
+        of step: Int?,
+        for time: Duration? = nil,
+        _ done: @escaping Done,
         show: @escaping (JSONValue) -> (id: String, end: () -> Void)
     ) {
         send(Order("POST", path, body)) { [self] answer in
@@ -151,6 +220,7 @@ final class ActionRunner {
                     remove("\(path)/\(PercentEncoding.encodePath(id))")
                 }
             }
+
             done(answer.refusal)
         }
     }
@@ -205,7 +275,8 @@ final class ActionRunner {
             order.agent = to.flatMap { testbed.agents(for: $0).first }
             order.token = token
             return [order]
-        case .fault, .fail, .wire, .heal, .stop, .advance, .run, .save, .restore: return []
+        case .fault, .fail, .wire, .heal, .stop, .advance, .run, .save, .restore:
+            return []
         }
     }
 
@@ -214,12 +285,23 @@ final class ActionRunner {
     }
 
     private func register(_ service: String, _ number: Int, deregistersAfter time: Duration?) -> Order {
-        let body = Action.registration(of: service, number, ttl: .seconds(315_360_000), deregistersAfter: time)
+        let body = Action.registration(
+            of: service,
+            number,
+            ttl: .seconds(315_360_000),
+            deregistersAfter: time
+        )
+
         return order("PUT", "/v1/agent/service/register", body, at: number)
     }
 
     /// An order for the agent that an instance belongs to.
-    private func order(_ method: String, _ target: String, _ body: JSONValue? = nil, at instance: Int) -> Order {
+    private func order(
+        _ method: String,
+        _ target: String,
+        _ body: JSONValue? = nil,
+        at instance: Int
+    ) -> Order {
         var order = Order(method, target, body?.json ?? [])
         let agents = testbed.agents(for: nil)
         order.agent = agents[instance % agents.count]
@@ -231,36 +313,54 @@ final class ActionRunner {
     private func undo(_ step: Int?, after time: Duration?, _ remedy: @escaping () -> Void) {
         var isDone = false
         let once = {
-            if isDone { return }
+            if isDone {
+                return
+            }
             isDone = true
             remedy()
         }
+
         remedies[step ?? -1, default: []].append(once)
-        if let time { testbed.after(time, once) }
+        if let time {
+            testbed.after(time, once)
+        }
     }
 
-    private func undo(_ step: Int) { for remedy in remedies.removeValue(forKey: step) ?? [] { remedy() } }
+    private func undo(_ step: Int) {
+        for remedy in remedies.removeValue(forKey: step) ?? [] {
+            remedy()
+        }
+    }
 
     func healAll() {
-        for step in remedies.keys.sorted() { undo(step) }
+        for step in remedies.keys.sorted() {
+            undo(step)
+        }
         remove("/sim/v1/faults")
     }
 
     /// Ends something that may have ended by itself.
-    private func remove(_ target: String) { send(Order("DELETE", target), triesLeft: 0) }
+    private func remove(_ target: String) {
+        send(Order("DELETE", target), triesLeft: 0)
+    }
 
     // MARK: Requests
 
     /// Sends all requests at once. One that hangs does not delay the others.
     private func sendAll(_ orders: [Order], _ done: @escaping Done) {
-        if orders.isEmpty { return done(nil) }
+        if orders.isEmpty {
+            return done(nil)
+        }
+
         var left = orders.count
         var refusal: String?
         for order in orders {
             send(order) { answer in
                 left -= 1
                 refusal = refusal ?? answer.refusal
-                if left == 0 { done(refusal) }
+                if left == 0 {
+                    done(refusal)
+                }
             }
         }
     }
@@ -270,14 +370,27 @@ final class ActionRunner {
         send(Order(method, target), then: then)
     }
 
-    private func send(_ order: Order, triesLeft: Int = patience, then: @escaping (HTTPAnswer) -> Void = { _ in }) {
+    private func send(
+        _ order: Order,
+        triesLeft: Int = patience,
+        then: @escaping (HTTPAnswer) -> Void = { _ in }
+    ) {
         let agent = order.isForSimulation ? nil : order.agent ?? testbed.runningAgent
         let token = order.isForSimulation ? "" : order.token ?? run.scenario.token
         let limit = Duration.seconds(15)
-        testbed.send(order.method, order.target, order.body, token: token, to: agent, within: limit) { [self] answer in
+        testbed.send(
+            order.method,
+            order.target,
+            order.body,
+            token: token,
+            to: agent,
+            within: limit
+        ) { [self] answer in
             let mayYetSucceed = answer.status == 0 || answer.status == 429 || answer.status >= 500
             let isWorthATry = mayYetSucceed || order.isForSimulation && answer.status >= 400
-            if triesLeft == 0 || !isWorthATry { return then(answer) }
+            if triesLeft == 0 || !isWorthATry {
+                return then(answer)
+            }
             testbed.after(.seconds(1)) { [self] in send(order, triesLeft: triesLeft - 1, then: then) }
         }
     }
@@ -285,15 +398,25 @@ final class ActionRunner {
 
 extension Action {
     /// The body that registers one instance of a service.
-    static func registration(of service: String, _ number: Int, ttl: Duration, deregistersAfter time: Duration?)
-        -> JSONValue
-    {
+    static func registration(
+        of service: String,
+        _ number: Int,
+        ttl: Duration,
+        deregistersAfter time: Duration?
+    ) -> JSONValue {
         var check: [(name: String, value: JSONValue)] = [
-            ("TTL", .string(GoDuration.format(ttl))), ("Status", "passing"),
+            ("TTL", .string(GoDuration.format(ttl))),
+            ("Status", "passing"),
         ]
-        if let time { check.append(("DeregisterCriticalServiceAfter", .string(GoDuration.format(time)))) }
+
+        if let time {
+            check.append(("DeregisterCriticalServiceAfter", .string(GoDuration.format(time))))
+        }
+
         return [
-            "ID": .string("\(service)-\(number)"), "Name": .string(service), "Port": .number(8_000 + number),
+            "ID": .string("\(service)-\(number)"),
+            "Name": .string(service),
+            "Port": .number(8_000 + number),
             "Check": .object(check),
         ]
     }

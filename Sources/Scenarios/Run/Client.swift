@@ -34,17 +34,33 @@ final class Client {
     unowned let run: RunningScenario
     var random: SeededRandom
 
-    private(set) var knowledge: Knowledge { didSet { if knowledge != oldValue { run.learned(self, after: oldValue) } } }
+    private(set) var knowledge: Knowledge {
+        didSet {
+            if knowledge != oldValue {
+                run.learned(self, after: oldValue)
+            }
+        }
+    }
+
     var sight: Sight {
         get { knowledge.sight }
         set { knowledge.sight = newValue }
     }
+
     /// The addresses of the instances that the client knows, for calls.
     var targets: [String] = []
     /// The client's session, and since when it is certain that it exists.
     var session = (id: "", since: Duration.zero)
+
     /// True while the client believes that it holds its lock.
-    var holdsLock = false { didSet { if holdsLock != oldValue { run.lockChanged(self) } } }
+    var holdsLock = false {
+        didSet {
+            if holdsLock != oldValue {
+                run.lockChanged(self)
+            }
+        }
+    }
+
     private var failures = 0
 
     /// True while the client is frozen. It catches up on its work afterwards.
@@ -53,9 +69,12 @@ final class Client {
             guard !isStopped else { return }
             let works = postponed
             postponed = []
-            for work in works { act(work) }
+            for work in works {
+                act(work)
+            }
         }
     }
+
     private var postponed: [() -> Void] = []
 
     init(_ number: Int, of load: Int, at agent: Int, in run: RunningScenario) {
@@ -67,7 +86,8 @@ final class Client {
         knowledge = Knowledge(datacenter: description.datacenter ?? own)
         isElsewhere = knowledge.datacenter != own
         self.run = run
-        (habit, name) = (description.habit, description.name)
+        habit = description.habit
+        name = description.name
         isCaller = if case .callers = description.clients { true } else { false }
         token = description.token ?? run.scenario.token
         random = SeededRandom(seed: run.testbed.seed, name: "client \(description.name) \(number)")
@@ -85,18 +105,23 @@ final class Client {
             begin(rate.interval) { [self] in read(from: folder, of: count, rate, consistency) }
         case .watchers(_, let service, let rate):
             begin(.seconds(1)) { [self] in watch(service: service, from: 0, rate) }
-        case .keyWatchers(_, let key, let rate): begin(.seconds(1)) { [self] in watch(key: key, from: 0, rate) }
+        case .keyWatchers(_, let key, let rate):
+            begin(.seconds(1)) { [self] in watch(key: key, from: 0, rate) }
         case .lockers(_, let key, let time, let ttl):
             let job = Job(lock: key, lasts: time, ttl: ttl)
             begin(.seconds(1)) { [self] in openSession(for: job) }
-        case .registrars(_, let service, let ttl, let end): begin(.seconds(1)) { [self] in register(service, ttl, end) }
-        case .resolvers(_, let service, let rate): begin(rate.interval) { [self] in lookUp(service, rate) }
+        case .registrars(_, let service, let ttl, let end):
+            begin(.seconds(1)) { [self] in register(service, ttl, end) }
+        case .resolvers(_, let service, let rate):
+            begin(rate.interval) { [self] in lookUp(service, rate) }
         case .callers(_, let service, let finds, let rate, let limit):
             begin(rate.interval) { [self] in call(service, finds, rate, within: limit) }
         case .like(let kind, _, let service):
             // Programs that were started at different times are out of step.
             for task in kind.tasks {
-                begin(max(task.every, .seconds(1))) { [self] in TaskRunner(task, of: self, service: service).begin() }
+                begin(max(task.every, .seconds(1))) { [self] in
+                    TaskRunner(task, of: self, service: service).begin()
+                }
             }
         }
     }
@@ -113,44 +138,74 @@ final class Client {
             } else {
                 ""
             }
-        case .instances(let found): "\(found.count) instances"
-        case .addresses(let count): "\(count) addresses"
-        case .value(let value): value ?? "no value"
+        case .instances(let found):
+            "\(found.count) instances"
+        case .addresses(let count):
+            "\(count) addresses"
+        case .value(let value):
+            value ?? "no value"
         }
     }
 
     // MARK: Requests
 
     private func act(_ work: @escaping () -> Void) {
-        if run.isOver { return }
-        if isStopped { postponed.append(work) } else { work() }
+        if run.isOver {
+            return
+        }
+
+        if isStopped {
+            postponed.append(work)
+        } else {
+            work()
+        }
     }
 
-    func wait(_ time: Duration, then work: @escaping () -> Void) { run.testbed.after(time) { [self] in act(work) } }
+    func wait(_ time: Duration, then work: @escaping () -> Void) {
+        run.testbed.after(time) { [self] in act(work) }
+    }
 
     /// Waits before the next request; after errors longer and longer.
     func rest(_ time: Duration, then work: @escaping () -> Void) {
         guard failures > 0 else { return wait(time, then: work) }
-        if habit == .noBackOff { return wait(.milliseconds(10), then: work) }
+        if habit == .noBackOff {
+            return wait(.milliseconds(10), then: work)
+        }
         let longest = Duration.seconds(1 << min(failures - 1, 5))
         wait(max(time, random.duration(in: longest / 2..<longest)), then: work)
     }
 
     private func note(_ answer: RequestEvent.Answer?) -> Duration {
-        if !isCaller { return run.note(self, answer) }
-        if answer == nil { run.lookups += 1 }
+        if !isCaller {
+            return run.note(self, answer)
+        }
+        if answer == nil {
+            run.lookups += 1
+        }
+
         return run.now
     }
 
     /// Sends a request. The statuses in `fine` are no errors.
     func ask(
-        _ method: String, _ target: String, _ body: String = "", within limit: Duration = .seconds(10),
-        fine: [Int] = [200], then: @escaping (HTTPAnswer, _ isFine: Bool) -> Void
+        _ method: String,
+        _ target: String,
+        _ body: String = "",
+        within limit: Duration = .seconds(10),
+        fine: [Int] = [200],
+        then: @escaping (HTTPAnswer, _ isFine: Bool) -> Void
     ) {
         let sent = note(nil)
         let target = isElsewhere ? target + (target.contains("?") ? "&" : "?") + "dc=" + datacenter : target
-        run.testbed.send(method, target, Array(body.utf8), token: token, by: name, to: agent, within: limit) {
-            [self] answer in
+        run.testbed.send(
+            method,
+            target,
+            Array(body.utf8),
+            token: token,
+            by: name,
+            to: agent,
+            within: limit
+        ) { [self] answer in
             act { [self] in
                 let isFine = fine.contains(answer.status)
                 let words = isFine ? "" : "\(method) \(target): " + (answer.status == 0 ? "no answer" : answer.text)
@@ -162,7 +217,14 @@ final class Client {
 
     private func end(_ sent: Duration, status: Int, isFine: Bool, _ words: String) {
         failures = isFine ? 0 : failures + 1
-        _ = note(RequestEvent.Answer(isError: !isFine, status: status, took: run.now - sent, words: words))
+        _ = note(
+            RequestEvent.Answer(
+                isError: !isFine,
+                status: status,
+                took: run.now - sent,
+                words: words
+            )
+        )
     }
 
     // MARK: Keys
@@ -177,18 +239,27 @@ final class Client {
         }
     }
 
-    private func read(from folder: String, of keys: Int, _ rate: Rate, _ consistency: Clients.Consistency) {
+    private func read(
+        from folder: String,
+        of keys: Int,
+        _ rate: Rate,
+        _ consistency: Clients.Consistency
+    ) {
         let key = run.registers.key(random.below(UInt64(keys)), in: folder)
         let isJudged = consistency == .consistent
         let operation = isJudged ? run.registers.begin(nil, key, in: datacenter, by: number, at: run.now) : nil
         let query = consistency == .default ? "" : "&" + consistency.rawValue
         ask("GET", Self.path(of: key) + "?raw" + query, fine: [200, 404]) { [self] answer, _ in
-            if let operation { run.registers.end(operation, answer, at: run.now) }
+            if let operation {
+                run.registers.end(operation, answer, at: run.now)
+            }
             rest(rate.interval) { [self] in read(from: folder, of: keys, rate, consistency) }
         }
     }
 
-    static func path(of key: String) -> String { "/v1/kv/" + PercentEncoding.encodePath(key) }
+    static func path(of key: String) -> String {
+        "/v1/kv/" + PercentEncoding.encodePath(key)
+    }
 
     // MARK: Watches
 
@@ -197,9 +268,14 @@ final class Client {
         follow(path, from: index, fine: [200], rate) { [self] answer in
             let (found, addresses) = run.instances(in: answer)
             // A service that is gone all at once is more often Consul's mistake than true.
-            if found.isEmpty, habit != .trustsEmptyList, case .instances(let known) = sight, !known.isEmpty {
+            if found.isEmpty,
+                habit != .trustsEmptyList,
+                case .instances(let known) = sight,
+                !known.isEmpty
+            {
                 return knowledge.distrustsList = true
             }
+
             knowledge = Knowledge(datacenter: datacenter, sight: .instances(found))
             targets = addresses
         } next: { [self] in
@@ -216,16 +292,24 @@ final class Client {
     }
 
     private func follow(
-        _ target: String, from index: UInt64, fine: [Int], _ rate: Rate, see: @escaping (HTTPAnswer) -> Void,
+        _ target: String,
+        from index: UInt64,
+        fine: [Int],
+        _ rate: Rate,
+        see: @escaping (HTTPAnswer) -> Void,
         next: @escaping (UInt64) -> Void
     ) {
         let sent = run.now
         let target = target + "index=\(index)&wait=5m"
         ask("GET", target, within: .seconds(330), fine: fine) { [self] answer, isFine in
             guard isFine else { return rest(.zero) { next(index) } }
+
             see(answer)
             // An answer that comes at once and brings nothing new is as good as an error.
-            if answer.index <= index, index > 0, run.now - sent < .seconds(1) { failures += 1 }
+            if answer.index <= index, index > 0, run.now - sent < .seconds(1) {
+                failures += 1
+            }
+
             let isBack = answer.index < index && habit != .ignoresIndex
             rest(rate.interval) { next(isBack ? 0 : max(index, answer.index)) }
         }
@@ -242,7 +326,9 @@ final class Client {
 
     /// Asks DNS for the addresses of a name. The closure gets nil after a failure.
     func resolve(
-        _ name: String, _ type: String = "A", within limit: Duration = .seconds(5),
+        _ name: String,
+        _ type: String = "A",
+        within limit: Duration = .seconds(5),
         then: @escaping ([String]?, _ code: String) -> Void
     ) {
         let sent = note(nil)
@@ -265,7 +351,11 @@ final class Client {
     }
 
     private func openSession(for job: Job) {
-        let body: JSONValue = ["Name": .string("client \(number)"), "TTL": .string(GoDuration.format(job.ttl))]
+        let body: JSONValue = [
+            "Name": .string("client \(number)"),
+            "TTL": .string(GoDuration.format(job.ttl)),
+        ]
+
         let asked = run.now
         ask("PUT", "/v1/session/create", body.compact) { [self] answer, isFine in
             guard isFine, let id = answer.json["ID"]?.text else {
@@ -280,14 +370,28 @@ final class Client {
     /// Renews the session until it is gone, or may be gone.
     private func renew(_ id: String, for job: Job) {
         let end = session.since + job.ttl
-        wait(end - run.now) { [self] in if session == (id, end - job.ttl) { loseSession(for: job) } }
+        wait(end - run.now) { [self] in
+            if session == (id, end - job.ttl) {
+                loseSession(for: job)
+            }
+        }
+
         wait(job.ttl / 3) { [self] in
             guard session.id == id else { return }
+
             let asked = run.now
             ask("PUT", "/v1/session/renew/" + id, within: job.ttl / 2) { [self] answer, isFine in
                 guard session.id == id else { return }
-                if isFine { session.since = asked }
-                if answer.status == 404 { loseSession(for: job) } else { renew(id, for: job) }
+
+                if isFine {
+                    session.since = asked
+                }
+
+                if answer.status == 404 {
+                    loseSession(for: job)
+                } else {
+                    renew(id, for: job)
+                }
             }
         }
     }
@@ -303,24 +407,33 @@ final class Client {
     /// Waits until nobody holds the lock, and takes it, as Consul's own client does.
     private func awaitLock(for job: Job, _ id: String, from index: UInt64 = 0) {
         guard session.id == id else { return openSession(for: job) }
+
         let target = Self.path(of: job.lock) + "?wait=15s&index=\(index)"
         ask("GET", target, within: .seconds(30), fine: [200, 404]) { [self] answer, isFine in
             let holder = answer.json.elements.first?.text("Session") ?? ""
             // The lock can still be the client's own, if its release failed.
-            if isFine, holder.isEmpty || holder == id { return takeLock(for: job, id) }
+            if isFine, holder.isEmpty || holder == id {
+                return takeLock(for: job, id)
+            }
             rest(isFine ? .zero : .seconds(1)) { [self] in awaitLock(for: job, id, from: answer.index) }
         }
     }
 
     private func takeLock(for job: Job, _ id: String) {
         guard session.id == id else { return openSession(for: job) }
+
         ask("PUT", Self.path(of: job.lock) + "?acquire=" + id, "\(number)") { [self] answer, isFine in
             guard isFine, answer.text.hasPrefix("true"), session.id == id else {
                 // Another client was faster, or the lock-delay is not over.
                 return rest(.seconds(5)) { [self] in awaitLock(for: job, id) }
             }
+
             holdsLock = true
-            wait(job.lasts) { [self] in if session.id == id || habit == .keepsLostLock { releaseLock(for: job, id) } }
+            wait(job.lasts) { [self] in
+                if session.id == id || habit == .keepsLostLock {
+                    releaseLock(for: job, id)
+                }
+            }
         }
     }
 
@@ -337,7 +450,11 @@ final class Client {
     private func register(_ service: String, _ ttl: Duration, _ end: Duration?) {
         let body = Action.registration(of: service, number, ttl: ttl, deregistersAfter: end)
         ask("PUT", "/v1/agent/service/register", body.compact) { [self] _, isFine in
-            if isFine { beat(service, ttl, end) } else { rest(ttl / 3) { [self] in register(service, ttl, end) } }
+            if isFine {
+                beat(service, ttl, end)
+            } else {
+                rest(ttl / 3) { [self] in register(service, ttl, end) }
+            }
         }
     }
 
@@ -345,7 +462,13 @@ final class Client {
         let id = PercentEncoding.encodePath("service:\(service)-\(number)")
         ask("PUT", "/v1/agent/check/pass/" + id) { [self] answer, _ in
             let isForgotten = answer.status == 404 && habit != .registersOnce
-            rest(ttl / 3) { [self] in if isForgotten { register(service, ttl, end) } else { beat(service, ttl, end) } }
+            rest(ttl / 3) { [self] in
+                if isForgotten {
+                    register(service, ttl, end)
+                } else {
+                    beat(service, ttl, end)
+                }
+            }
         }
     }
 }

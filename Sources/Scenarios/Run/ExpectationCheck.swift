@@ -32,50 +32,81 @@ struct ExpectationCheck {
     /// - Parameter recheck: gets the time after which this has to be called again.
     mutating func look(at run: RunningScenario, recheck: (Duration) -> Void) {
         guard brokenAt == nil, let expected else { return }
+
         if wasAlwaysTrue, run.canJudge(expected.condition) {
             var tally = Tally(from: 0)
             wasAlwaysTrue = run.check(expected.condition, &tally).holds
         }
+
         guard begins(expected, run, recheck) else { return }
+
         switch expected.manner {
-        case .end: return
-        case .always: check(expected, run, hasToHold: true)
-        case .never: check(expected, run, hasToHold: false)
+        case .end:
+            return
+        case .always:
+            check(expected, run, hasToHold: true)
+        case .never:
+            check(expected, run, hasToHold: false)
         case .within(let limit):
             let holds = measure(expected, run)
             let since = falseSince ?? run.now
             longest = max(longest, run.now - since)
             isCutOff = run.now - since >= longest && !holds
+
             if holds {
                 falseSince = nil
                 return
             }
-            if falseSince == nil { recheck(limit + .nanoseconds(1)) }
+
+            if falseSince == nil {
+                recheck(limit + .nanoseconds(1))
+            }
+
             falseSince = since
-            if run.now - since > limit { brokenAt = run.now }
+            if run.now - since > limit {
+                brokenAt = run.now
+            }
         }
     }
 
     /// Returns true once the expectation counts.
     private mutating func begins(
-        _ expected: ResolvedScenario.Expectation, _ run: RunningScenario, _ recheck: (Duration) -> Void
+        _ expected: ResolvedScenario.Expectation,
+        _ run: RunningScenario,
+        _ recheck: (Duration) -> Void
     ) -> Bool {
-        if tally != nil { return true }
+        if tally != nil {
+            return true
+        }
+
         guard run.canJudge(expected.condition) else { return false }
+
         switch expected.start {
         case .at(let time):
             if run.now < time {
-                if run.now == .zero { recheck(time) }
+                if run.now == .zero {
+                    recheck(time)
+                }
                 return false
             }
-        case .over(let step): if !run.isOver(step: step) { return false }
-        case .when(let condition): if !run.hasCome(condition) { return false }
+        case .over(let step):
+            if !run.isOver(step: step) {
+                return false
+            }
+        case .when(let condition):
+            if !run.hasCome(condition) {
+                return false
+            }
         }
+
         tally = Tally(from: run.requests.count)
         return true
     }
 
-    private mutating func measure(_ expected: ResolvedScenario.Expectation, _ run: RunningScenario) -> Bool {
+    private mutating func measure(
+        _ expected: ResolvedScenario.Expectation,
+        _ run: RunningScenario
+    ) -> Bool {
         var tally = self.tally ?? Tally(from: 0)
         let state = run.check(expected.condition, &tally)
         self.tally = tally
@@ -83,8 +114,14 @@ struct ExpectationCheck {
         return state.holds
     }
 
-    private mutating func check(_ expected: ResolvedScenario.Expectation, _ run: RunningScenario, hasToHold: Bool) {
-        if measure(expected, run) != hasToHold { brokenAt = run.now }
+    private mutating func check(
+        _ expected: ResolvedScenario.Expectation,
+        _ run: RunningScenario,
+        hasToHold: Bool
+    ) {
+        if measure(expected, run) != hasToHold {
+            brokenAt = run.now
+        }
     }
 
     /// The condition if it is false, but still has time; nil otherwise.
@@ -98,28 +135,40 @@ struct ExpectationCheck {
     /// - Parameter isCutShort: true if the run's command ended first. What has not begun to count does not matter then.
     mutating func conclude(_ claim: Expect.Claim, _ run: RunningScenario, isCutShort: Bool) {
         guard brokenAt == nil else { return }
+
         if let expected {
             if tally == nil {
                 found = "never began to count"
-                if !isCutShort { brokenAt = run.now }
+                if !isCutShort {
+                    brokenAt = run.now
+                }
             } else if case .end = expected.manner {
                 check(expected, run, hasToHold: true)
             } else if case .within = expected.manner, !wasAlwaysTrue {
                 found += ", false for at most \(GoDuration.format(.milliseconds(longest.milliseconds)))"
             }
+
             gap = gap(expected, in: run.scenario)
         } else if case .journal(let match, let expectation) = claim {
             let verdict = run.testbed.verify(JournalCheck(match, expectation))
             found = verdict.reason
-            if !verdict.holds { brokenAt = run.now }
+            if !verdict.holds {
+                brokenAt = run.now
+            }
         }
     }
 
     private func gap(_ expected: ResolvedScenario.Expectation, in scenario: Scenario) -> String? {
         guard brokenAt == nil, let tally else { return nil }
+
         let condition = expected.condition
-        if condition.isCertain(toHold: expected.manner.hasToHold, in: scenario) { return "this can never be false" }
-        if wasAlwaysTrue { return "this was true before the story began, and ever since" }
+        if condition.isCertain(toHold: expected.manner.hasToHold, in: scenario) {
+            return "this can never be false"
+        }
+        if wasAlwaysTrue {
+            return "this was true before the story began, and ever since"
+        }
+
         let isAboutRequests = condition.measure.isCounted && condition.measure != .elections
         let isEmpty = tally.requests == 0 && tally.answers == 0 && !condition.subject.hasPrefix("/")
         return isAboutRequests && isEmpty ? "there were no requests" : nil
@@ -145,7 +194,8 @@ extension RunningScenario {
             let value = testbed.value(of: condition.subject, in: datacenter)
             return ConditionState(
                 holds: value.map { condition.comparison.holds($0, bound) } ?? (condition.comparison == .unequal),
-                found: value.map(GoQuote.quote) ?? "no such key")
+                found: value.map(GoQuote.quote) ?? "no such key"
+            )
         case .errors, .requests, .slowest, .outage:
             tally.read(requests, of: load)
             return compare(condition, requestNumber(condition, tally))
@@ -154,29 +204,49 @@ extension RunningScenario {
             let leaderless = all.filter { testbed.leader(of: $0) == nil }
             let found = leaderless.isEmpty ? "a leader" : "no leader in " + leaderless.joined(separator: ", ")
             guard case .number(let bound, _) = condition.bound else { break }
-            return ConditionState(holds: condition.comparison.holds(leaderless.isEmpty ? 1 : 0, bound), found: found)
-        case .instances: return compare(condition, testbed.passingCount(condition.subject, in: datacenter))
+            return ConditionState(
+                holds: condition.comparison.holds(leaderless.isEmpty ? 1 : 0, bound),
+                found: found
+            )
+        case .instances:
+            return compare(condition, testbed.passingCount(condition.subject, in: datacenter))
         case .missing:
-            guard let load, case .registrars(let count, let service, _, _) = scenario.loads[load].clients else { break }
+            guard let load,
+                case .registrars(let count, let service, _, _) = scenario.loads[load].clients
+            else {
+                break
+            }
             let passing = testbed.datacenters.reduce(0) { $0 + testbed.passingCount(service, in: $1) }
             return compare(condition, max(0, count - passing))
-        case .elections: return compare(condition, timeline.elections(in: datacenter))
-        case .index: return compare(condition, Int(clamping: testbed.index(of: datacenter)))
-        case .holders: return compare(condition, clients.count { $0.load == load && $0.holdsLock && !$0.isStopped })
-        case .backends: return compare(condition, knowledge[load ?? -1]?.keys.map(backends).min() ?? 0)
-        case .outdated: return compare(condition, load.map(outdated) ?? 0)
+        case .elections:
+            return compare(condition, timeline.elections(in: datacenter))
+        case .index:
+            return compare(condition, Int(clamping: testbed.index(of: datacenter)))
+        case .holders:
+            return compare(condition, clients.count { $0.load == load && $0.holdsLock && !$0.isStopped })
+        case .backends:
+            return compare(condition, knowledge[load ?? -1]?.keys.map(backends).min() ?? 0)
+        case .outdated:
+            return compare(condition, load.map(outdated) ?? 0)
         }
+
         return ConditionState(holds: false, found: "")
     }
 
     private func requestNumber(_ condition: Condition, _ tally: Tally) -> Double {
         guard case .number(_, let unit) = condition.bound else { return 0 }
+
         switch (condition.measure, unit) {
-        case (.errors, .percent): return tally.answers == 0 ? 0 : 100 * Double(tally.errors) / Double(tally.answers)
-        case (.errors, _): return Double(tally.errors)
-        case (.slowest, _): return Double(tally.slowest.nanoseconds)
-        case (.outage, _): return Double(tally.outage(at: now).nanoseconds)
-        case (_, .perSecond): return Double(tally.busiest)
+        case (.errors, .percent):
+            return tally.answers == 0 ? 0 : 100 * Double(tally.errors) / Double(tally.answers)
+        case (.errors, _):
+            return Double(tally.errors)
+        case (.slowest, _):
+            return Double(tally.slowest.nanoseconds)
+        case (.outage, _):
+            return Double(tally.outage(at: now).nanoseconds)
+        case (_, .perSecond):
+            return Double(tally.busiest)
         default:
             let isPath = condition.subject.hasPrefix("/")
             return Double(isPath ? testbed.requests(to: condition.subject) : tally.requests)
@@ -191,14 +261,20 @@ extension RunningScenario {
         guard case .number(let bound, let unit) = condition.bound else {
             return ConditionState(holds: false, found: "")
         }
+
         let number = measured.short
         let found =
             switch unit {
-            case .percent: number + "%"
-            case .perSecond: number + "/s"
-            case .duration: GoDuration.format(.milliseconds(Duration.nanoseconds(Int64(measured)).milliseconds))
-            default: number
+            case .percent:
+                number + "%"
+            case .perSecond:
+                number + "/s"
+            case .duration:
+                GoDuration.format(.milliseconds(Duration.nanoseconds(Int64(measured)).milliseconds))
+            default:
+                number
             }
+
         return ConditionState(holds: condition.comparison.holds(measured, bound), found: found)
     }
 
@@ -221,7 +297,8 @@ extension RunningScenario {
     /// The state that a client should see; nil if it watches nothing.
     private func truth(for client: Client.Knowledge, of load: Int) -> Client.Sight? {
         switch scenario.loads[load].clients {
-        case .watchers(_, let service, _): .instances(testbed.passing(service, in: client.datacenter))
+        case .watchers(_, let service, _):
+            .instances(testbed.passing(service, in: client.datacenter))
         case .like(_, _, let service):
             // Other clients follow something else.
             if case .instances = client.sight {
@@ -229,8 +306,10 @@ extension RunningScenario {
             } else {
                 nil
             }
-        case .keyWatchers(_, let key, _): .value(testbed.value(of: key, in: client.datacenter))
-        default: nil
+        case .keyWatchers(_, let key, _):
+            .value(testbed.value(of: key, in: client.datacenter))
+        default:
+            nil
         }
     }
 }
@@ -272,20 +351,30 @@ struct Tally {
     private var outages: [Client: Duration] = [:]
     /// The most requests within any second.
     private(set) var busiest = 0
-    private struct Client: Hashable { let load, number: Int }
+
+    private struct Client: Hashable {
+        let load, number: Int
+    }
 
     private var next: Int
     private var tail: Int
     private var recent = 0
 
     /// The longest time for which any client got no good answer.
-    func outage(at now: Duration) -> Duration { outages.values.reduce(longestOutage) { max($0, now - $1) } }
+    func outage(at now: Duration) -> Duration {
+        outages.values.reduce(longestOutage) { max($0, now - $1) }
+    }
 
     /// Returns true if the longest outage has not ended, so that `outage` is only a lower bound.
-    func isOutageCutOff(at now: Duration) -> Bool { outage(at: now) > longestOutage }
+    func isOutageCutOff(at now: Duration) -> Bool {
+        outage(at: now) > longestOutage
+    }
 
     /// - Parameter event: the number of the first event that counts.
-    init(from event: Int) { (next, tail) = (event, event) }
+    init(from event: Int) {
+        next = event
+        tail = event
+    }
 
     /// Adds the events since the last time, of one load or, with nil, of all.
     mutating func read(_ events: [RequestEvent], of load: Int?) {
@@ -293,13 +382,18 @@ struct Tally {
             guard let answer = event.answer else {
                 requests += 1
                 recent += 1
+
                 while events[tail].at + .seconds(1) <= event.at {
-                    if events[tail].answer == nil, load == nil || load == events[tail].load { recent -= 1 }
+                    if events[tail].answer == nil, load == nil || load == events[tail].load {
+                        recent -= 1
+                    }
                     tail += 1
                 }
+
                 busiest = max(busiest, recent)
                 continue
             }
+
             answers += 1
             slowest = max(slowest, answer.took)
             let client = Client(load: event.load, number: event.client)
@@ -310,6 +404,7 @@ struct Tally {
                 longestOutage = max(longestOutage, event.at - since)
             }
         }
+
         next = events.count
     }
 }

@@ -16,11 +16,18 @@ struct ResolvedScenario {
             case end, always, never
             case within(Duration)
 
-            var hasToHold: Bool { if case .never = self { false } else { true } }
+            var hasToHold: Bool {
+                if case .never = self {
+                    false
+                } else {
+                    true
+                }
+            }
+
             /// True if the condition may be false for a while.
             var mayBeFalse: Bool {
                 switch self {
-                case .end, .within: true;
+                case .end, .within: true
                 case .always, .never: false
                 }
             }
@@ -53,8 +60,18 @@ struct ResolvedScenario {
 
     /// The data whose changes can matter.
     var watchedData: Testbed.WatchedData {
-        let watchesKeys = scenario.loads.contains { if case .keyWatchers = $0.clients { true } else { false } }
-        if !watched.isDisjoint(with: [.index, .value]) || watchesKeys && watched.contains(.outdated) { return .all }
+        let watchesKeys = scenario.loads.contains {
+            if case .keyWatchers = $0.clients {
+                true
+            } else {
+                false
+            }
+        }
+
+        if !watched.isDisjoint(with: [.index, .value]) || watchesKeys && watched.contains(.outdated) {
+            return .all
+        }
+
         return watched.isDisjoint(with: [.instances, .missing, .outdated]) ? .none : .catalog
     }
 
@@ -66,6 +83,7 @@ struct ResolvedScenario {
         for (index, step) in scenario.steps.enumerated() {
             let path = "step[\(index)]"
             try names.check(step.action, before: index, at: path)
+
             if let at = step.at {
                 triggers.append(.at(at))
             } else if step.after.isEmpty {
@@ -74,27 +92,34 @@ struct ResolvedScenario {
                 triggers.append(try names.trigger(step.after, at: path + ".after"))
             }
         }
+
         self.triggers = triggers
         if let step = Self.endlessStep(triggers) {
             throw SettingError("the steps wait for each other", field: "step[\(step)].after")
         }
+
         for (index, given) in scenario.given.enumerated() {
             try names.check(given.action, before: 0, at: "given[\(index)]")
         }
+
         var starts: [Trigger?] = []
         for (index, load) in scenario.loads.enumerated() {
             let after = load.after.isEmpty ? nil : try names.trigger(load.after, at: "load[\(index)].after")
             starts.append(load.at.map { .at($0) } ?? after)
         }
+
         self.starts = starts
         var expectations: [Expectation?] = []
         for (index, expectation) in scenario.expectations.enumerated() {
             expectations.append(try names.expectation(expectation, at: "expect[\(index)]"))
         }
+
         self.expectations = expectations
         for (kind, names) in [("load", names.loads), ("step", names.steps)] {
             var known: Set<String> = []
-            guard let twice = names.firstIndex(where: { !$0.isEmpty && !known.insert($0).inserted }) else { continue }
+            guard let twice = names.firstIndex(where: { !$0.isEmpty && !known.insert($0).inserted }) else {
+                continue
+            }
             throw SettingError("there is another \(kind) of this name", field: "\(kind)[\(twice)].name")
         }
     }
@@ -103,14 +128,21 @@ struct ResolvedScenario {
     private static func endlessStep(_ triggers: [Trigger]) -> Int? {
         var isFine = triggers.map { _ in false }
         for start in triggers.indices {
-            var (step, path) = (start, [Int]())
+            var step = start
+            var path = [Int]()
             while !isFine[step], case .over(let earlier) = triggers[step] {
-                if path.count == triggers.count { return start }
+                if path.count == triggers.count {
+                    return start
+                }
                 path.append(step)
                 step = earlier
             }
-            for step in path { isFine[step] = true }
+
+            for step in path {
+                isFine[step] = true
+            }
         }
+
         return nil
     }
 
@@ -118,7 +150,10 @@ struct ResolvedScenario {
     ///
     /// - Parameter isAlone: true if no command runs meanwhile, which could register services of its own.
     func check(on testbed: Testbed, isAlone: Bool) throws(SettingError) {
-        if isAlone { try checkServices() }
+        if isAlone {
+            try checkServices()
+        }
+
         for (index, load) in scenario.loads.enumerated() {
             if case .callers(_, let service, _, _, _) = load.clients, !testbed.hasInstances(of: service) {
                 let words = "nobody answers there: add instances \(GoQuote.quote(service)) { count = 3 }"
@@ -127,31 +162,46 @@ struct ResolvedScenario {
             guard let via = load.via else { continue }
             try Self.at("load[\(index)].via") { () throws(SettingError) in try testbed.check(via) }
         }
+
         let actions =
             scenario.given.enumerated().map { ("given[\($0)]", $1.action) }
             + scenario.steps.enumerated().map { ("step[\($0)]", $1.action) }
         for (path, action) in actions {
             switch action {
             case .fault(let fault):
-                try Self.at("\(path).\(fault.kind)") { () throws(SettingError) in try testbed.check(fault) }
+                try Self.at("\(path).\(fault.kind)") { () throws(SettingError) in
+                    try testbed.check(fault)
+                }
             case .request(_, _, let to?, _):
                 try Self.at(path + ".to") { () throws(SettingError) in try testbed.check(to) }
-            case .wire(let rule): try Self.at(path + ".wire") { () throws(SettingError) in try testbed.check(rule) }
-            default: break
+            case .wire(let rule):
+                try Self.at(path + ".wire") { () throws(SettingError) in try testbed.check(rule) }
+            default:
+                break
             }
         }
+
         for (index, expectation) in scenario.expectations.enumerated() {
             guard case .journal(let match, _) = expectation.claim else { continue }
-            try Self.at("expect[\(index)].journal") { () throws(SettingError) in try testbed.check(match) }
+            try Self.at("expect[\(index)].journal") { () throws(SettingError) in
+                try testbed.check(match)
+            }
         }
+
         let triggers =
             triggers.enumerated().map { ("step[\($0)].after", $1.condition) }
             + starts.enumerated().map { ("load[\($0)].after", $1?.condition) }
         let expectations = expectations.enumerated().flatMap { index, expectation in
-            [("expect[\(index)]", expectation?.condition), ("expect[\(index)].after", expectation?.start.condition)]
+            [
+                ("expect[\(index)]", expectation?.condition),
+                ("expect[\(index)].after", expectation?.start.condition),
+            ]
         }
+
         for (path, condition) in triggers + expectations {
-            guard let name = condition?.datacenter, !testbed.agents.contains(where: { $0.datacenter == name }) else {
+            guard let name = condition?.datacenter,
+                !testbed.agents.contains(where: { $0.datacenter == name })
+            else {
                 continue
             }
             throw SettingError("there is no datacenter \(GoQuote.quote(name))", field: path)
@@ -170,29 +220,59 @@ struct ResolvedScenario {
                 default: ""
                 }
             }
+
         let known =
-            actions.compactMap { if case .register(let name, _, _) = $0 { name } else { nil } }
-            + scenario.loads.compactMap { if case .registrars(_, let name, _, _) = $0.clients { name } else { nil } }
+            actions.compactMap {
+                if case .register(let name, _, _) = $0 {
+                    name
+                } else {
+                    nil
+                }
+            }
+            + scenario.loads.compactMap {
+                if case .registrars(_, let name, _, _) = $0.clients {
+                    name
+                } else {
+                    nil
+                }
+            }
+
         let conditions =
             triggers.enumerated().map { ("step[\($0)].after", $1.condition) }
             + expectations.enumerated().map { ("expect[\($0)]", $1?.condition) }
         let uses =
             scenario.loads.enumerated().map { ("load[\($0)].service", $1.clients.service) }
             + conditions.map { ($0, $1?.measure == .instances ? $1?.subject : nil) }
+
         for case (let path, let service?) in uses where !known.contains(service) {
-            if texts.contains(where: { $0.contains(service) }) { continue }
+            if texts.contains(where: { $0.contains(service) }) {
+                continue
+            }
             guard let near = NearestWord.hint(for: service, among: known) else { continue }
             throw SettingError("nothing registers \(GoQuote.quote(service))\(near)", field: path)
         }
     }
 
-    private static func at(_ path: String, _ check: () throws(SettingError) -> Void) throws(SettingError) {
-        do throws(SettingError) { try check() } catch { throw SettingError(error.reason, field: path) }
+    private static func at(
+        _ path: String,
+        _ check: () throws(SettingError) -> Void
+    ) throws(SettingError) {
+        do throws(SettingError) {
+            try check()
+        } catch {
+            throw SettingError(error.reason, field: path)
+        }
     }
 }
 
 extension ResolvedScenario.Trigger {
-    var condition: Condition? { if case .when(let condition) = self { condition } else { nil } }
+    var condition: Condition? {
+        if case .when(let condition) = self {
+            condition
+        } else {
+            nil
+        }
+    }
 }
 
 /// The names that a scenario's texts can refer to.
@@ -209,58 +289,95 @@ private struct Names {
         steps = scenario.steps.map(\.name)
         services = Set(
             (scenario.given.map(\.action) + scenario.steps.map(\.action)).compactMap { action in
-                if case .register(let name, _, _) = action { name } else { nil }
-            })
+                if case .register(let name, _, _) = action {
+                    name
+                } else {
+                    nil
+                }
+            }
+        )
     }
 
     func trigger(_ text: String, at path: String) throws(SettingError) -> ResolvedScenario.Trigger {
-        if let step = steps.firstIndex(of: text) { return .over(step) }
+        if let step = steps.firstIndex(of: text) {
+            return .over(step)
+        }
+
         if !text.contains(" ") {
             let names = steps.filter { !$0.isEmpty }
             let others = names.isEmpty ? "" : "; the steps with names are " + names.joined(separator: ", ")
             let near = NearestWord.hint(for: text, among: names)
             throw SettingError("there is no step \(text)\(near ?? others)", field: path)
         }
+
         return .when(try condition(text, at: path))
     }
 
     func condition(_ text: String, at path: String) throws(SettingError) -> Condition {
         let condition: Condition
-        do throws(SettingError) { condition = try Condition(text) } catch {
+        do throws(SettingError) {
+            condition = try Condition(text)
+        } catch {
             throw SettingError(error.reason, field: path)
         }
+
         let isPath = condition.subject.hasPrefix("/")
         switch condition.measure.subject {
-        case .perhapsLoadOrPath where isPath: break
+        case .perhapsLoadOrPath where isPath:
+            break
         case .load, .perhapsLoad, .perhapsLoadOrPath:
-            if !condition.subject.isEmpty { try find(condition.subject, "load", among: loads, at: path) }
+            if !condition.subject.isEmpty {
+                try find(condition.subject, "load", among: loads, at: path)
+            }
             let clients = scenario.loads.first { $0.name == condition.subject }?.clients.formName ?? ""
             if let needed = condition.measure.clients, !needed.contains(clients) {
                 let words = "\(condition.measure) needs \(needed.joined(separator: " or "))"
                 throw SettingError("\(words), but \(condition.subject) has \(clients)", field: path)
             }
-        case .none, .service, .key: break
+        case .none, .service, .key:
+            break
         }
+
         return condition
     }
 
-    func expectation(_ expectation: Expect, at path: String) throws(SettingError) -> ResolvedScenario.Expectation? {
+    func expectation(
+        _ expectation: Expect,
+        at path: String
+    ) throws(SettingError) -> ResolvedScenario.Expectation? {
         let (manner, name, text): (ResolvedScenario.Expectation.Manner, String, String)
         switch expectation.claim {
-        case .that(let that, within: nil): (manner, name, text) = (.end, "that", that)
-        case .that(let that, .some(let limit)): (manner, name, text) = (.within(limit), "that", that)
-        case .always(let always): (manner, name, text) = (.always, "always", always)
-        case .never(let never): (manner, name, text) = (.never, "never", never)
-        case .journal: return nil
+        case .that(let that, within: nil):
+            manner = .end
+            name = "that"
+            text = that
+        case .that(let that, .some(let limit)):
+            manner = .within(limit)
+            name = "that"
+            text = that
+        case .always(let always):
+            manner = .always
+            name = "always"
+            text = always
+        case .never(let never):
+            manner = .never
+            name = "never"
+            text = never
+        case .journal:
+            return nil
         }
+
         let start: ResolvedScenario.Trigger =
             expectation.after.isEmpty
-            ? .at(expectation.at ?? .zero) : try trigger(expectation.after, at: path + ".after")
+            ? .at(expectation.at ?? .zero)
+            : try trigger(expectation.after, at: path + ".after")
+
         let condition = try condition(text, at: path + "." + name)
         if case .end = manner, expectation.at != nil, !condition.measure.isCounted {
             let words = "has no effect on what holds at the end: add within, or use always or never"
             throw SettingError(words, field: path + ".at")
         }
+
         return ResolvedScenario.Expectation(manner: manner, condition: condition, start: start)
     }
 
@@ -269,23 +386,43 @@ private struct Names {
         case .heal(let name) where name != Action.everything:
             try find(name, "step", among: steps.prefix(step) + [Action.everything], at: path + ".heal")
         case .mark(let service, _, _), .deregister(let service, _):
-            if services.contains(service) { return }
+            if services.contains(service) {
+                return
+            }
             let hint = NearestWord.hint(for: service, among: services.sorted()) ?? ""
             let words = "no given and no step registers \(GoQuote.quote(service))"
             throw SettingError(words + hint, field: "\(path).\(action.formName)")
-        case .stop(let name, _): try find(name, "load", among: loads, at: path + ".stop")
+        case .stop(let name, _):
+            try find(name, "load", among: loads, at: path + ".stop")
         case .request(let line, _, _, _) where Action.parts(of: line) == nil:
-            throw SettingError("must be a method and a path, such as PUT /v1/session/create", field: path + ".request")
+            throw SettingError(
+                "must be a method and a path, such as PUT /v1/session/create",
+                field: path + ".request"
+            )
         case .restore(let name) where !name.contains(".") && !name.contains("/"):
             let earlier = scenario.given.map(\.action) + scenario.steps.prefix(step).map(\.action)
-            let saved = earlier.compactMap { if case .save(let name) = $0 { name } else { nil } }
+            let saved = earlier.compactMap {
+                if case .save(let name) = $0 {
+                    name
+                } else {
+                    nil
+                }
+            }
             try find(name, "snapshot", among: saved, at: path + ".restore")
-        default: break
+        default:
+            break
         }
     }
 
-    private func find(_ name: String, _ kind: String, among names: [String], at path: String) throws(SettingError) {
-        if names.contains(name) { return }
+    private func find(
+        _ name: String,
+        _ kind: String,
+        among names: [String],
+        at path: String
+    ) throws(SettingError) {
+        if names.contains(name) {
+            return
+        }
         let near = NearestWord.hint(for: name, among: names) ?? ""
         throw SettingError("there is no \(kind) \(GoQuote.quote(name))\(near)", field: path)
     }

@@ -28,7 +28,10 @@ package final class RunningScenario {
     private var isCutShort = false
     private lazy var actions = ActionRunner(self)
 
-    private enum Progress { case waiting, happening, over }
+    private enum Progress {
+        case waiting, happening, over
+    }
+
     private var progress: [Progress]
     /// The number of elections before each step that has happened.
     private var electionsBefore: [Int: Int] = [:]
@@ -57,8 +60,12 @@ package final class RunningScenario {
     private static let mostEvents = 10_000_000
 
     init(
-        _ resolved: ResolvedScenario, on testbed: Testbed, for command: [String]?, pace: Pace,
-        begin startCommand: @escaping () -> Void, finish: @escaping (ScenarioRun) -> Void
+        _ resolved: ResolvedScenario,
+        on testbed: Testbed,
+        for command: [String]?,
+        pace: Pace,
+        begin startCommand: @escaping () -> Void,
+        finish: @escaping (ScenarioRun) -> Void
     ) {
         self.resolved = resolved
         self.pace = pace
@@ -80,11 +87,18 @@ package final class RunningScenario {
     // MARK: Clients
 
     /// Notes that a client sends a request, or gets an answer.
-    @discardableResult func note(_ client: Client, _ answer: RequestEvent.Answer?) -> Duration {
+    @discardableResult
+    func note(_ client: Client, _ answer: RequestEvent.Answer?) -> Duration {
         guard now >= .zero else { return now }
+
         requests.append(RequestEvent(at: now, load: client.load, client: client.number, answer: answer))
-        if requests.count == Self.mostEvents { end(with: (.impossible, "more than \(Self.mostEvents / 2) requests")) }
-        if testbed.watchesRequests { testbed.changed() }
+        if requests.count == Self.mostEvents {
+            end(with: (.impossible, "more than \(Self.mostEvents / 2) requests"))
+        }
+        if testbed.watchesRequests {
+            testbed.changed()
+        }
+
         return now
     }
 
@@ -102,6 +116,7 @@ package final class RunningScenario {
 
     private func startClients(of number: Int) {
         guard healed == nil, timeline.loads[number] == nil else { return }
+
         timeline.loads[number] = now
         let load = scenario.loads[number]
         let agents = testbed.agents(for: load.via)
@@ -111,10 +126,15 @@ package final class RunningScenario {
             knowledge[number, default: [:]][client.knowledge, default: 0] += 1
             client.start(load.clients)
         }
+
         guard now >= .zero else { return }
+
         testbed.changed()
         testbed.after(pace.headStart) { [self] in testbed.changed() }
-        if scenario.lasts == nil { endIfAllHasHappened() }
+
+        if scenario.lasts == nil {
+            endIfAllHasHappened()
+        }
     }
 
     /// Returns false while it is too early to judge a condition about clients. They need a moment for their first
@@ -129,8 +149,11 @@ package final class RunningScenario {
 
     private func prepare(_ given: Int) {
         guard given < scenario.given.count else { return warmUp() }
+
         actions.carryOut(scenario.given[given].action, of: nil, for: nil) { [self] refusal in
-            if let refusal { return end(with: (.impossible, "given \(given + 1): \(refusal)")) }
+            if let refusal {
+                return end(with: (.impossible, "given \(given + 1): \(refusal)"))
+            }
             prepare(given + 1)
         }
     }
@@ -138,23 +161,40 @@ package final class RunningScenario {
     /// Gives the clients time for their first requests, which do not count. Then the run begins.
     private func warmUp() {
         began = testbed.now + pace.headStart
-        for load in resolved.starts.indices where resolved.starts[load] == nil { startClients(of: load) }
+        for load in resolved.starts.indices where resolved.starts[load] == nil {
+            startClients(of: load)
+        }
         testbed.after(pace.headStart) { [self] in begin() }
     }
 
     private func begin() {
         // Reports show who called each instance.
-        if !testbed.instances(since: began).isEmpty { testbed.keepRequests(200_000) }
+        if !testbed.instances(since: began).isEmpty {
+            testbed.keepRequests(200_000)
+        }
+
         testbed.watchedData = resolved.watchedData
         testbed.watchesRequests = resolved.watchesRequests
         testbed.onChange = { [unowned self] in look() }
+
         for (step, trigger) in resolved.triggers.enumerated() {
-            if case .at(let time) = trigger { testbed.after(time) { [self] in happen(step) } }
+            if case .at(let time) = trigger {
+                testbed.after(time) { [self] in happen(step) }
+            }
         }
+
         for (load, start) in resolved.starts.enumerated() {
-            if case .at(let time) = start { testbed.after(time) { [self] in startClients(of: load) } }
+            if case .at(let time) = start {
+                testbed.after(time) { [self] in startClients(of: load) }
+            }
         }
-        if let lasts = scenario.lasts { testbed.after(lasts) { [self] in heal() } } else { endIfAllHasHappened() }
+
+        if let lasts = scenario.lasts {
+            testbed.after(lasts) { [self] in heal() }
+        } else {
+            endIfAllHasHappened()
+        }
+
         look()
         startCommand()
     }
@@ -162,52 +202,95 @@ package final class RunningScenario {
     private func happen(_ step: Int) {
         guard healed == nil, progress[step] == .waiting else { return }
         progress[step] = .happening
-        testbed.after(scenario.steps[step].wait) { [self] in perform(step, times: scenario.steps[step].times) }
+        testbed.after(scenario.steps[step].wait) { [self] in
+            perform(step, times: scenario.steps[step].times)
+        }
     }
 
     private func perform(_ number: Int, times: Int) {
         guard healed == nil else { return }
+
         let step = scenario.steps[number]
         timeline.happened(number, at: now)
         electionsBefore[number] = electionsBefore[number] ?? timeline.elections
         actions.carryOut(step.action, of: number, for: step.lasts) { [self] refusal in
-            if let refusal { return end(with: (.impossible, "step \(number + 1): \(refusal)")) }
+            if let refusal {
+                return end(with: (.impossible, "step \(number + 1): \(refusal)"))
+            }
+
             let isLast = times == 1
             testbed.after(isLast ? step.lasts ?? .zero : step.every) { [self] in
-                if isLast { end(of: number) } else { perform(number, times: times - 1) }
+                if isLast {
+                    end(of: number)
+                } else {
+                    perform(number, times: times - 1)
+                }
             }
+
             testbed.changed()
         }
     }
 
-    func isOver(step: Int) -> Bool { progress[step] == .over }
+    func isOver(step: Int) -> Bool {
+        progress[step] == .over
+    }
 
     private func end(of step: Int) {
         progress[step] = .over
-        for (next, trigger) in resolved.triggers.enumerated() { if case .over(step) = trigger { happen(next) } }
-        for (load, start) in resolved.starts.enumerated() { if case .over(step) = start { startClients(of: load) } }
+        for (next, trigger) in resolved.triggers.enumerated() {
+            if case .over(step) = trigger {
+                happen(next)
+            }
+        }
+
+        for (load, start) in resolved.starts.enumerated() {
+            if case .over(step) = start {
+                startClients(of: load)
+            }
+        }
+
         testbed.changed()
-        if scenario.lasts == nil { endIfAllHasHappened() }
+        if scenario.lasts == nil {
+            endIfAllHasHappened()
+        }
     }
 
     private func endIfAllHasHappened() {
         let steps = progress.indices.filter { progress[$0] != .over }
         let loads = resolved.starts.indices.filter { timeline.loads[$0] == nil }
-        if steps.isEmpty, loads.isEmpty { return testbed.after(pace.aftermath) { [self] in heal() } }
+        if steps.isEmpty, loads.isEmpty {
+            return testbed.after(pace.aftermath) { [self] in heal() }
+        }
+
         // Only a condition can keep the others waiting for ever.
         guard !progress.contains(.happening) else { return }
+
         if let step = steps.first(where: { condition(for: $0) != nil }) {
-            testbed.after(Self.patience) { [self] in if progress[step] == .waiting { heal() } }
-        } else if steps.isEmpty, let load = loads.first(where: { resolved.starts[$0]?.condition != nil }) {
-            testbed.after(Self.patience) { [self] in if timeline.loads[load] == nil { heal() } }
+            testbed.after(Self.patience) { [self] in
+                if progress[step] == .waiting {
+                    heal()
+                }
+            }
+        } else if steps.isEmpty,
+            let load = loads.first(where: { resolved.starts[$0]?.condition != nil })
+        {
+            testbed.after(Self.patience) { [self] in
+                if timeline.loads[load] == nil {
+                    heal()
+                }
+            }
         }
     }
 
     /// The condition that a step waits for. It counts from the step before it on.
     private func condition(for step: Int) -> Condition? {
-        guard progress[step] == .waiting, step == 0 || progress[step - 1] != .waiting,
+        guard progress[step] == .waiting,
+            step == 0 || progress[step - 1] != .waiting,
             case .when(let condition) = resolved.triggers[step]
-        else { return nil }
+        else {
+            return nil
+        }
+
         return condition
     }
 
@@ -228,20 +311,29 @@ package final class RunningScenario {
         if answer.body != lastList.body || answer.body.isEmpty {
             let instances = answer.json.elements
             lastList.ids = instances.compactMap { $0["Service"]?["ID"]?.text }.sorted()
-            (lastList.body, lastList.addresses) = (answer.body, instances.map(\.target))
+            lastList.body = answer.body
+            lastList.addresses = instances.map(\.target)
         }
+
         return (lastList.ids, lastList.addresses)
     }
 
     private func look() {
         guard !isOver else { return }
+
         timeline.look(at: testbed, now)
         for step in progress.indices {
-            if let condition = condition(for: step), hasCome(condition, after: step - 1) { happen(step) }
+            if let condition = condition(for: step), hasCome(condition, after: step - 1) {
+                happen(step)
+            }
         }
+
         for (load, start) in resolved.starts.enumerated() where timeline.loads[load] == nil {
-            if let condition = start?.condition, hasCome(condition) { startClients(of: load) }
+            if let condition = start?.condition, hasCome(condition) {
+                startClients(of: load)
+            }
         }
+
         for index in checks.indices {
             checks[index].look(at: self) { [self] limit in testbed.after(limit) { [self] in look() } }
         }
@@ -252,21 +344,32 @@ package final class RunningScenario {
     /// The command that the scenario runs for has ended. What has not happened yet does not happen any more.
     package func commandEnded(with status: Int32) {
         isCommandOver = true
-        if status != 0 { flaws.append(("the command ended with status \(status)", now)) }
+        if status != 0 {
+            flaws.append(("the command ended with status \(status)", now))
+        }
         if status == 0, !isOver, let missing = missingBeginning {
             return end(with: (.impossible, "the command ended after \(ScenarioRun.time(now)), before \(missing)"))
         }
-        if healed == nil { isCutShort = true }
+        if healed == nil {
+            isCutShort = true
+        }
+
         heal(isEarly: true)
         // Real time matters only to the command. The simulated clients still need some.
         testbed.send(
-            "PUT", "/sim/v1/clock", Array(#"{"mode":"running","rate":20}"#.utf8), to: nil, within: .seconds(15)
+            "PUT",
+            "/sim/v1/clock",
+            Array(#"{"mode":"running","rate":20}"#.utf8),
+            to: nil,
+            within: .seconds(15)
         ) { _ in }
     }
 
     /// The event without which a run means nothing, if it has not happened yet.
     private var missingBeginning: String? {
-        if timeline.steps.isEmpty, !scenario.steps.isEmpty { return "the first step" }
+        if timeline.steps.isEmpty, !scenario.steps.isEmpty {
+            return "the first step"
+        }
         let faults = scenario.steps.indices.filter { scenario.steps[$0].action.canBeUndone }
         let hasFault = faults.isEmpty || timeline.steps.contains { faults.contains($0.step) }
         return hasFault ? nil : "the first fault"
@@ -274,13 +377,16 @@ package final class RunningScenario {
 
     private func heal(isEarly: Bool = false) {
         guard healed == nil, !isOver else { return }
+
         healed = now
         for step in progress.indices where progress[step] == .waiting && !isEarly {
             flaws.append(("step \(step + 1) never happened" + explain(condition(for: step)), now))
         }
+
         for (load, start) in resolved.starts.enumerated() where timeline.loads[load] == nil && !isEarly {
             flaws.append(("\(scenario.loads[load].name) never began" + explain(start?.condition), now))
         }
+
         actions.healAll()
         testbed.after(pace.aftermath) { [self] in settle() }
     }
@@ -288,21 +394,29 @@ package final class RunningScenario {
     /// Returns why something that waited for a condition did not happen.
     private func explain(_ condition: Condition?) -> String {
         guard let condition else { return "" }
+
         var tally = Tally(from: 0)
         let state = check(condition, &tally)
-        if state.holds, condition.measure == .leaders { return ": \(condition.text) needs an election, and none came" }
+        if state.holds, condition.measure == .leaders {
+            return ": \(condition.text) needs an election, and none came"
+        }
+
         return ": \(condition.text) did not hold, found \(state.found)"
     }
 
     /// Waits until the cluster is at rest, and the command has ended.
     private func settle() {
         guard !isOver, let healed else { return }
+
         look()
         let unrest = testbed.unrest ?? checks.lazy.compactMap(\.pending).first
         if !isCommandOver || unrest != nil && now < healed + scenario.settles {
             return testbed.after(.seconds(1)) { [self] in settle() }
         }
-        if let unrest { return end(with: (.unsettled, unrest)) }
+        if let unrest {
+            return end(with: (.unsettled, unrest))
+        }
+
         isOver = true
         compare()
     }
@@ -310,15 +424,21 @@ package final class RunningScenario {
     /// Waits until all servers have the same data, now that no client writes any more.
     private func compare() {
         guard let difference = testbed.difference else { return readBack(registers.keys.sorted()[...]) }
-        if now > (healed ?? .zero) + scenario.settles + .seconds(10) { return end(with: (.unsettled, difference)) }
+        if now > (healed ?? .zero) + scenario.settles + .seconds(10) {
+            return end(with: (.unsettled, difference))
+        }
         testbed.after(.milliseconds(100)) { [self] in compare() }
     }
 
     /// Reads every key that was written, so that a lost write shows.
     private func readBack(_ keys: ArraySlice<Registers.Key>) {
         guard let key = keys.first else { return end(with: nil) }
+
         let operation = registers.begin(nil, key.name, in: key.datacenter, by: -1, at: now)
-        actions.send("GET", Client.path(of: key.name) + "?consistent&raw&dc=" + key.datacenter) { [self] answer in
+        actions.send(
+            "GET",
+            Client.path(of: key.name) + "?consistent&raw&dc=" + key.datacenter
+        ) { [self] answer in
             registers.end(operation, answer, at: now)
             readBack(keys.dropFirst())
         }
@@ -327,14 +447,22 @@ package final class RunningScenario {
     private func end(with trouble: (outcome: ScenarioRun.Outcome, reason: String)?) {
         isOver = true
         testbed.onChange = {}
+
         if trouble == nil {
             for (index, expectation) in scenario.expectations.enumerated() {
                 checks[index].conclude(expectation.claim, self, isCutShort: isCutShort)
             }
+
             let flaw = registers.flaw()
-            if let flaw { flaws.append(("writes are not lost, reads are not outdated: \(flaw)", now)) }
+            if let flaw {
+                flaws.append(("writes are not lost, reads are not outdated: \(flaw)", now))
+            }
         }
-        if let flaw = timeline.flaw { flaws.append(("one leader a term: \(flaw)", now)) }
+
+        if let flaw = timeline.flaw {
+            flaws.append(("one leader a term: \(flaw)", now))
+        }
+
         finish(ScenarioRun(self, trouble))
         finish = { _ in }
     }

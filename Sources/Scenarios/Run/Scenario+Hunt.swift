@@ -8,25 +8,33 @@ extension Scenario {
     ///
     /// - Parameter progress: called now and then with the number of runs so far.
     /// - Returns: the run with the lowest seed that fails, or else the last one.
-    public func run(seeds: some Sequence<UInt64>, progress: (Int) -> Void = { _ in }) throws(SettingError)
-        -> ScenarioRun
-    {
+    public func run(
+        seeds: some Sequence<UInt64>,
+        progress: (Int) -> Void = { _ in }
+    ) throws(SettingError) -> ScenarioRun {
         var seeds = seeds.makeIterator()
         var last = try run(seed: seeds.next() ?? 1)
         var done = 1
         while last.holds {
             progress(done)
             let batch = (0..<Self.batch).compactMap { _ in seeds.next() }
-            if batch.isEmpty { break }
+            if batch.isEmpty {
+                break
+            }
+
             let runs = Threads.map(batch, bytesEach: leastMemory) { seed in
                 Result { () throws(SettingError) in try self.run(seed: seed) }
             }
             for run in runs {
                 last = try run.get()
-                if !last.holds { return last }
+                if !last.holds {
+                    return last
+                }
             }
+
             done += batch.count
         }
+
         return last
     }
 
@@ -38,6 +46,7 @@ extension Scenario {
     /// first.
     public func shortened(seed: UInt64) -> Scenario {
         guard let goal = try? run(seed: seed).complaint else { return self }
+
         var best = self
         var triesLeft = Self.mostTries
         var isBetter = true
@@ -47,14 +56,20 @@ extension Scenario {
             while triesLeft > 0, let json = best.simplified(by: edit) {
                 edit += 1
                 guard json != best.json, let simpler = try? Scenario(json, at: "") else { continue }
+
                 triesLeft -= 1
-                if (try? simpler.run(seed: seed).complaint) != goal { continue }
+                if (try? simpler.run(seed: seed).complaint) != goal {
+                    continue
+                }
+
                 best = simpler
                 isBetter = true
+
                 // The next part has moved up to this place.
                 edit -= 1
             }
         }
+
         return best
     }
 
@@ -63,7 +78,9 @@ extension Scenario {
 
 extension ScenarioRun {
     /// The first thing that broke, without the finding; nil if everything held.
-    fileprivate var complaint: String? { broken.first?.what ?? (outcome == .unsettled ? "unsettled" : nil) }
+    fileprivate var complaint: String? {
+        broken.first?.what ?? (outcome == .unsettled ? "unsettled" : nil)
+    }
 }
 
 extension Scenario {
@@ -80,8 +97,11 @@ extension Scenario {
     }
 
     private static let edits: [(member: String, edits: @Sendable (JSONValue) -> [() -> JSONValue])] = [
-        ("expect", { list in list.parts.indices.map(list.removing) }), ("step", \.removals), ("load", \.removals),
-        ("step", \.halvings), ("load", \.halvings),
+        ("expect", { list in list.parts.indices.map(list.removing) }),
+        ("step", \.removals),
+        ("load", \.removals),
+        ("step", \.halvings),
+        ("load", \.halvings),
     ]
 }
 
@@ -97,7 +117,9 @@ extension JSONValue {
 
     /// The value with half of each number and time.
     fileprivate var halvings: [() -> JSONValue] {
-        if let half { return [{ half }] }
+        if let half {
+            return [{ half }]
+        }
         return parts.enumerated().flatMap { index, part in
             part.value.halvings.map { new in { replacing(index, by: new()) } }
         }
@@ -105,7 +127,11 @@ extension JSONValue {
 
     /// The members, or the elements without names.
     fileprivate var parts: [(name: String, value: JSONValue)] {
-        if case .array(let elements) = self { elements.map { ("", $0) } } else { members }
+        if case .array(let elements) = self {
+            elements.map { ("", $0) }
+        } else {
+            members
+        }
     }
 
     fileprivate func removing(_ index: Int) -> () -> JSONValue {
@@ -119,18 +145,24 @@ extension JSONValue {
     }
 
     private func with(_ parts: [(name: String, value: JSONValue)]) -> JSONValue {
-        if case .array = self { .array(parts.map(\.value)) } else { .object(parts) }
+        if case .array = self {
+            .array(parts.map(\.value))
+        } else {
+            .object(parts)
+        }
     }
 
     /// Half of a number or a time; nil for others, and if it is small.
     private var half: JSONValue? {
         switch self {
-        case .number(let text): Int(text).flatMap { $0 > 1 ? .number($0 / 2) : nil }
+        case .number(let text):
+            Int(text).flatMap { $0 > 1 ? .number($0 / 2) : nil }
         case .string(let text):
             (try? GoDuration.parse(text)).flatMap { time in
                 time < .seconds(2) ? nil : .string(GoDuration.format(.seconds(time.milliseconds / 2_000)))
             }
-        default: nil
+        default:
+            nil
         }
     }
 }

@@ -9,7 +9,11 @@ package struct ScenarioComparison: Sendable {
     /// What is measured.
     private let columns: [(title: String, unit: Unit)]
     private var titles: [String] { columns.map(\.title) }
-    private enum Unit { case percent, milliseconds, count }
+
+    private enum Unit {
+        case percent, milliseconds, count
+    }
+
     private let rows: [(values: [String], runs: [Figures])]
 
     private struct Measurement: Sendable, Comparable {
@@ -17,7 +21,9 @@ package struct ScenarioComparison: Sendable {
         /// True if the measurement stopped at a limit or at the end of the run, so that the true value is higher.
         var isCutOff = false
 
-        static func < (a: Self, b: Self) -> Bool { a.value == b.value ? !a.isCutOff && b.isCutOff : a.value < b.value }
+        static func < (a: Self, b: Self) -> Bool {
+            a.value == b.value ? !a.isCutOff && b.isCutOff : a.value < b.value
+        }
     }
 
     /// The numbers of one run that people compare.
@@ -35,16 +41,23 @@ package struct ScenarioComparison: Sendable {
                 tally.read(run.requests, of: load)
                 return tally
             }
+
             // Blocking queries have no answer for minutes, even if all is well.
-            let outages = zip(run.scenario.loads, tallies).filter { !$0.0.clients.block }.map { _, tally in
-                let outage = Double(tally.outage(at: run.lasted).milliseconds)
-                return Measurement(value: outage, isCutOff: tally.isOutageCutOff(at: run.lasted))
-            }
+            let outages = zip(run.scenario.loads, tallies)
+                .filter { !$0.0.clients.block }
+                .map { _, tally in
+                    let outage = Double(tally.outage(at: run.lasted).milliseconds)
+                    return Measurement(value: outage, isCutOff: tally.isOutageCutOff(at: run.lasted))
+                }
+
             let waits = awaited.map { number in
                 let check = run.checks[number]
                 return Measurement(value: Double(check.longest.milliseconds), isCutOff: check.isCutOff)
             }
-            let shares = tallies.map { Measurement(value: 100 * Double($0.errors) / Double(max(1, $0.answers))) }
+
+            let shares = tallies.map {
+                Measurement(value: 100 * Double($0.errors) / Double(max(1, $0.answers)))
+            }
             let outage = outages.max() ?? Measurement(value: 0)
             numbers = shares + [outage] + waits + [Measurement(value: Double(run.questions))]
             raftMultiplier = run.raftMultiplier
@@ -56,32 +69,45 @@ package struct ScenarioComparison: Sendable {
     ///
     /// - Parameter progress: called now and then with the share of the runs that are over.
     package init(
-        _ scenario: Scenario, _ variations: [Variation], seeds: ClosedRange<UInt64>, progress: (Double) -> Void
+        _ scenario: Scenario,
+        _ variations: [Variation],
+        seeds: ClosedRange<UInt64>,
+        progress: (Double) -> Void
     ) throws(SettingError) {
         let count =
             variations.reduce(1.0) { $0 * Double($1.values.count) } * (Double(seeds.upperBound - seeds.lowerBound) + 1)
         guard count <= Self.mostRuns else {
             throw SettingError(
-                "these are \(Int(exactly: count.rounded()) ?? .max) runs; the most are \(Int(Self.mostRuns))")
+                "these are \(Int(exactly: count.rounded()) ?? .max) runs; the most are \(Int(Self.mostRuns))"
+            )
         }
+
         names = variations.map(\.name)
         let awaited = scenario.expectations.enumerated().compactMap { number, expectation in
-            if case .that(let text, within: _?) = expectation.claim { (number: number, text: text) } else { nil }
+            if case .that(let text, within: _?) = expectation.claim {
+                (number: number, text: text)
+            } else {
+                nil
+            }
         }
+
         let times = ["outage"] + awaited.map { "until " + $0.text }
         columns =
             scenario.loads.map { ($0.name + " failed", Unit.percent) } + times.map { ($0, Unit.milliseconds) } + [
                 ("requests to Consul", Unit.count)
             ]
+
         let combinations = variations.reduce([[String]]([[]])) { all, next in
             all.flatMap { values in next.values.map { values + [$0] } }
         }
         var scenarios: [Scenario] = []
+
         for values in combinations {
             let file = zip(variations, values).reduce(scenario.json) { $1.0.applied($1.1, to: $0) }
             scenarios.append(try Scenario(file, at: ""))
             try scenarios.last?.check()
         }
+
         let jobs = scenarios.flatMap { scenario in seeds.map { (scenario, $0) } }
         let memory = scenarios.map(\.leastMemory).max() ?? 0
         var runs: [Figures] = []
@@ -93,8 +119,12 @@ package struct ScenarioComparison: Sendable {
                     Figures(try scenario.run(seed: seed), awaited: awaited.map(\.number))
                 }
             }
-            for result in results { runs.append(try result.get()) }
+
+            for result in results {
+                runs.append(try result.get())
+            }
         }
+
         let each = seeds.count
         rows = combinations.enumerated().map { ($1, Array(runs[$0 * each..<($0 + 1) * each])) }
     }
@@ -113,22 +143,29 @@ package struct ScenarioComparison: Sendable {
                     let (median, worst) = Self.sum(runs, number)
                     return runs.count == 1 ? text(median, number) : "\(text(median, number)) (\(text(worst, number)))"
                 }
+
                 let held = runs.count { $0.complaint == nil }
                 let result = runs.count == 1 ? runs[0].complaint ?? "held" : "\(held) of \(runs.count) held"
                 return values + cells + [result]
             }
     }
 
-    private static func sum(_ runs: [Figures], _ number: Int) -> (median: Measurement, worst: Measurement) {
+    private static func sum(
+        _ runs: [Figures],
+        _ number: Int
+    ) -> (median: Measurement, worst: Measurement) {
         let sorted = runs.map { $0.numbers[number] }.sorted()
         return (sorted[sorted.count / 2], sorted[sorted.count - 1])
     }
 
     private func text(_ measured: Measurement, _ number: Int) -> String {
         switch columns[number].unit {
-        case .count: "\(Int(measured.value))"
-        case .milliseconds: (measured.isCutOff ? "> " : "") + ScenarioRun.time(.milliseconds(Int(measured.value)))
-        case .percent: measured.value.short + "%"
+        case .count:
+            "\(Int(measured.value))"
+        case .milliseconds:
+            (measured.isCutOff ? "> " : "") + ScenarioRun.time(.milliseconds(Int(measured.value)))
+        case .percent:
+            measured.value.short + "%"
         }
     }
 
@@ -142,12 +179,16 @@ package struct ScenarioComparison: Sendable {
             }
             let cutOff = zip(titles, sums).filter { $1.median.isCutOff || $1.worst.isCutOff }.map(\.0)
             return [
-                "values": .object(zip(names, values).map { ($0, .string($1)) }), "runs": .number(runs.count),
-                "held": .number(runs.count { $0.complaint == nil }), "median": numbers(sums.map(\.median)),
-                "worst": numbers(sums.map(\.worst)), "cut_off": .array(cutOff.map(JSONValue.string)),
+                "values": .object(zip(names, values).map { ($0, .string($1)) }),
+                "runs": .number(runs.count),
+                "held": .number(runs.count { $0.complaint == nil }),
+                "median": numbers(sums.map(\.median)),
+                "worst": numbers(sums.map(\.worst)),
+                "cut_off": .array(cutOff.map(JSONValue.string)),
                 "raft_multiplier": .number(runs[0].raftMultiplier),
             ]
         }
+
         return JSONValue.array(rows).compact
     }
 }

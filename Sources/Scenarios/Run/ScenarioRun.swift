@@ -21,6 +21,7 @@ public struct ScenarioRun: Sendable {
     public let seed: UInt64
     /// The servers' `performance.raft_multiplier`. Elections, and the outages that they cause, scale with it.
     public let raftMultiplier: Int
+
     /// The broken expectations, with the findings; empty if everything held.
     public var failures: [String] {
         switch trouble {
@@ -68,14 +69,24 @@ public struct ScenarioRun: Sendable {
             let what = expectation.text
             return check.brokenAt.map { (what: what, text: "\(what): found \(check.found)", at: $0) }
         }
+
         flaws = running.flaws.map(\.text)
-        let others = running.flaws.map { (what: String($0.text.prefix { $0 != ":" }), text: $0.text, at: $0.at) }
+        let others = running.flaws.map {
+            (what: String($0.text.prefix { $0 != ":" }), text: $0.text, at: $0.at)
+        }
         broken = (texts + others).sorted { $0.at < $1.at }
         checks = running.checks
         began = running.testbed.now - running.now
         timeline = running.timeline
         requests = running.requests
-        let callers = running.scenario.loads.map { if case .callers = $0.clients { true } else { false } }
+        let callers = running.scenario.loads.map {
+            if case .callers = $0.clients {
+                true
+            } else {
+                false
+            }
+        }
+
         questions = running.lookups + requests.count { $0.answer == nil && !callers[$0.load] }
         links = running.testbed.changedLinks(since: began)
         agents = running.testbed.agents
@@ -92,10 +103,14 @@ extension Expect {
     /// The expectation as it stands in a file: `never = "holders of jobs > 1"  after = "loss"`.
     var text: String {
         guard case .object(let members) = json else { return "" }
+
         let starts = members.filter {
             ["at", "after"].contains($0.name) && $0.value != .string("") && $0.value != .null
         }
-        return ([claim.json] + [.object(starts)]).map(\.memberText).filter { !$0.isEmpty }.joined(separator: "  ")
+        return ([claim.json] + [.object(starts)])
+            .map(\.memberText)
+            .filter { !$0.isEmpty }
+            .joined(separator: "  ")
     }
 }
 
@@ -121,11 +136,16 @@ extension Scenario {
 
     func run(on testbed: Testbed) throws(SettingError) -> ScenarioRun {
         var (run, isOver): (ScenarioRun?, Bool) = (nil, false)
-        let running = try start(on: testbed) { (run, isOver) = ($0, true) }
+        let running = try start(on: testbed) {
+            run = $0
+            isOver = true
+        }
+
         _ = testbed.advance(within: Self.lengths.upperBound * 2) { isOver }
         testbed.endRecording()
         testbed.cancelTimers()
         guard let run else { throw SettingError("the story does not end") }
+
         withExtendedLifetime(running) {}
         return run
     }
@@ -137,27 +157,50 @@ extension Scenario {
     ///   - begin: called when the first step's time begins to count, to start the command.
     ///   - finish: called once with the result.
     package func start(
-        on testbed: Testbed, for command: [String]? = nil, pace: RunningScenario.Pace = RunningScenario.Pace(),
-        begin: @escaping () -> Void = {}, finish: @escaping (ScenarioRun) -> Void
+        on testbed: Testbed,
+        for command: [String]? = nil,
+        pace: RunningScenario.Pace = RunningScenario.Pace(),
+        begin: @escaping () -> Void = {},
+        finish: @escaping (ScenarioRun) -> Void
     ) throws(SettingError) -> RunningScenario {
         let resolved = try located { () throws(SettingError) in
             let resolved = try ResolvedScenario(self)
             try resolved.check(on: testbed, isAlone: command == nil)
             return resolved
         }
-        return RunningScenario(resolved, on: testbed, for: command, pace: pace, begin: begin, finish: finish)
+
+        return RunningScenario(
+            resolved,
+            on: testbed,
+            for: command,
+            pace: pace,
+            begin: begin,
+            finish: finish
+        )
     }
 
     /// Checks everything that can be known before a run.
-    package func check() throws(SettingError) { _ = try start(on: makeTestbed(seed: 1)) { _ in } }
+    package func check() throws(SettingError) {
+        _ = try start(on: makeTestbed(seed: 1)) { _ in }
+    }
 
-    func makeTestbed(seed: UInt64, recording: RecordingTarget? = nil, isObserved: Bool = true) throws(SettingError)
-        -> Testbed
-    {
-        if let shortage = Memory.shortage(of: leastMemory) { throw SettingError(shortage) }
+    func makeTestbed(
+        seed: UInt64,
+        recording: RecordingTarget? = nil,
+        isObserved: Bool = true
+    ) throws(SettingError) -> Testbed {
+        if let shortage = Memory.shortage(of: leastMemory) {
+            throw SettingError(shortage)
+        }
+
         return try located { () throws(SettingError) in
             try Testbed(
-                simulation: shape, configuration: settings, seed: seed, recording: recording, isObserved: isObserved)
+                simulation: shape,
+                configuration: settings,
+                seed: seed,
+                recording: recording,
+                isObserved: isObserved
+            )
         }
     }
 
@@ -166,8 +209,13 @@ extension Scenario {
         let counts = datacenters.split { ",=+".contains($0) }.compactMap { UInt16($0) }
         let agents = datacenters.isEmpty ? servers &+ clients : counts.reduce(0) { $0 + Int($1) }
         let registered = (given.map { ($0.action, 1) } + steps.map { ($0.action, $0.times) }).map { action, times in
-            if case .register(_, let count, _) = action { Double(count) * Double(times) } else { 0.0 }
+            if case .register(_, let count, _) = action {
+                Double(count) * Double(times)
+            } else {
+                0.0
+            }
         }
+
         let clients = loads.reduce(0) { $0 + Double($1.clients.count) }
         return Memory.least(agents: agents, instancesAndClients: registered.reduce(clients, +))
     }
@@ -175,10 +223,17 @@ extension Scenario {
     /// The settings of the cluster, as in the stanza `simulation`.
     package var shape: JSONValue {
         var members: [(name: String, value: JSONValue)] = [
-            ("servers", .number(servers)), ("clients", .number(clients)),
+            ("servers", .number(servers)),
+            ("clients", .number(clients)),
         ]
-        if !datacenters.isEmpty { members = [("datacenters", .string(datacenters))] }
-        if let consulVersion { members.append(("consul_version", .string(consulVersion.description))) }
+
+        if !datacenters.isEmpty {
+            members = [("datacenters", .string(datacenters))]
+        }
+        if let consulVersion {
+            members.append(("consul_version", .string(consulVersion.description)))
+        }
+
         return .object(members)
     }
 }
@@ -230,30 +285,51 @@ struct Timeline {
     mutating func look(at testbed: Testbed, _ now: Duration) {
         var changed = testbed.takeChangedAgents()
         if agents.count <= Self.mostAgentsInDetail || now >= nextFullLook {
-            (changed, nextFullLook) = (Array(agents.indices), now + .milliseconds(500))
+            changed = Array(agents.indices)
+            nextFullLook = now + .milliseconds(500)
         }
+
         for agent in changed {
-            let (phase, term) = testbed.phase(of: agent), server = testbed.askedServer(of: agent)
-            if let last = states[agent].last, last.phase == phase, last.term == term, last.server == server { continue }
+            let (phase, term) = testbed.phase(of: agent)
+            let server = testbed.askedServer(of: agent)
+            if let last = states[agent].last,
+                last.phase == phase,
+                last.term == term,
+                last.server == server
+            {
+                continue
+            }
+
             states[agent].append(State(since: now, phase: phase, term: term, server: server))
             guard phase == .leader else { continue }
+
             let datacenter = agents[agent].datacenter
             if let other = leaders[datacenter]?[term], other != agent {
                 flaw = "\(agents[other].name) and \(agents[agent].name) both lead in term \(term)"
             }
-            if leaders[datacenter]?[term] == nil { electionCounts[datacenter, default: -1] += 1 }
+            if leaders[datacenter]?[term] == nil {
+                electionCounts[datacenter, default: -1] += 1
+            }
+
             leaders[datacenter, default: [:]][term] = agent
         }
     }
 
     /// The number of elections since the run began.
-    func elections(in datacenter: String) -> Int { electionCounts[datacenter] ?? 0 }
+    func elections(in datacenter: String) -> Int {
+        electionCounts[datacenter] ?? 0
+    }
+
     var elections: Int { electionCounts.values.reduce(0, +) }
 
     /// Begins to compare terms anew.
-    mutating func forgetLeaders() { leaders = [:] }
+    mutating func forgetLeaders() {
+        leaders = [:]
+    }
 
-    mutating func happened(_ step: Int, at time: Duration) { steps.append((step, time)) }
+    mutating func happened(_ step: Int, at time: Duration) {
+        steps.append((step, time))
+    }
 
     /// Notes a fault, or something else that a step has broken. Returns its number, for `ended`.
     mutating func began(_ fault: Band) -> Int {
@@ -261,7 +337,9 @@ struct Timeline {
         return faults.count - 1
     }
 
-    mutating func ended(_ fault: Int, at time: Duration) { faults[fault].to = faults[fault].to ?? time }
+    mutating func ended(_ fault: Int, at time: Duration) {
+        faults[fault].to = faults[fault].to ?? time
+    }
 
     mutating func lockChanged(of client: Client, _ load: Load, at time: Duration) {
         let key: String
@@ -270,8 +348,13 @@ struct Timeline {
         case .like(let kind, _, let service): key = kind.lock(of: client.number, for: service)
         default: return
         }
+
         let name = "\(load.name) \(client.number + 1)"
-        if client.holdsLock { return locks.append(Band(what: key, agents: [name], from: time)) }
-        if let held = locks.lastIndex(where: { $0.agents == [name] && $0.to == nil }) { locks[held].to = time }
+        if client.holdsLock {
+            return locks.append(Band(what: key, agents: [name], from: time))
+        }
+        if let held = locks.lastIndex(where: { $0.agents == [name] && $0.to == nil }) {
+            locks[held].to = time
+        }
     }
 }

@@ -17,23 +17,40 @@ package struct Variation: Sendable {
         guard let (name, values) = text.cut(at: "="), !name.isEmpty, !values.isEmpty else {
             throw SettingError("must be a field and its values, such as load.rate=1/s,10/s, not \(text)")
         }
+
         self.values = values.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
-        let file = scenario.json, words = name.split(separator: ".").map(String.init)
+        let file = scenario.json
+        let words = name.split(separator: ".").map(String.init)
         let fields = file.fields(in: [])
-        var found = fields.filter { $0.last == words.last && $0.dropLast().contains(inOrder: words.dropLast()) }
+        var found = fields.filter {
+            $0.last == words.last && $0.dropLast().contains(inOrder: words.dropLast())
+        }
+
         if found.isEmpty {
             // Fields with their default values are not in the file. The others refuse a field that they don't have.
             let value = self.values[0]
-            let accepts = { (path: [String]) in (try? Scenario(file.setting(path, to: value), at: "").check()) != nil }
+            let accepts = { (path: [String]) in
+                (try? Scenario(file.setting(path, to: value), at: "").check()) != nil
+            }
             found = file.places(for: words).filter(accepts)
-            if found.isEmpty { found = Self.settings(matching: words).filter(accepts) }
+
+            if found.isEmpty {
+                found = Self.settings(matching: words).filter(accepts)
+            }
         }
-        if let exact = found.first(where: { $0 == words }) { found = [exact] }
+
+        if let exact = found.first(where: { $0 == words }) {
+            found = [exact]
+        }
+
         path = found.first ?? []
         if path.count > 1, path[0] == "config", case .string? = file["config"] {
             throw SettingError("must be a block to vary \(name), not a text", field: "config")
         }
-        if found.count == 1 { return }
+        if found.count == 1 {
+            return
+        }
+
         if found.isEmpty {
             try scenario.check()
             // Only the last word can be misspelt among so many others.
@@ -41,6 +58,7 @@ package struct Variation: Sendable {
             let names = Self.list(near == nil ? fields : fields.filter { $0.last == near })
             throw SettingError("no field \(name) can be \(self.values[0]); there are \(names); and Consul's settings")
         }
+
         throw SettingError("\(name) can be \(Self.list(found))")
     }
 
@@ -57,7 +75,9 @@ package struct Variation: Sendable {
 
     private static let mostNames = 20
 
-    func applied(_ value: String, to file: JSONValue) -> JSONValue { file.setting(path, to: value) }
+    func applied(_ value: String, to file: JSONValue) -> JSONValue {
+        file.setting(path, to: value)
+    }
 }
 
 extension JSONValue {
@@ -66,7 +86,9 @@ extension JSONValue {
     /// The parts of an object, or of a list of objects: by name, or by number.
     private var namedParts: [(name: String, value: JSONValue)] {
         if case .array(let elements) = self {
-            return elements.enumerated().map { ($1.text("name").isEmpty ? "\($0 + 1)" : $1.text("name"), $1) }
+            return elements.enumerated().map {
+                ($1.text("name").isEmpty ? "\($0 + 1)" : $1.text("name"), $1)
+            }
         }
         return members
     }
@@ -101,17 +123,30 @@ extension JSONValue {
 
     /// Returns the value that a text stands for in the place of this one.
     private func reading(_ text: String) -> JSONValue {
-        if case .string = self { return .string(text) }
+        if case .string = self {
+            return .string(text)
+        }
+
         let value = JSONValue.reading(Array(text.utf8)) ?? .string(text)
-        return if case .number = value { value } else if case .bool = value { value } else { .string(text) }
+        return if case .number = value {
+            value
+        } else if case .bool = value {
+            value
+        } else {
+            .string(text)
+        }
     }
 
     /// Returns the value with another field, which can be new.
     func changing(_ path: ArraySlice<String>, _ change: (JSONValue) -> JSONValue) -> JSONValue {
         guard let name = path.first else { return change(self) }
+
         var parts = namedParts
         let index = parts.firstIndex { $0.name == name } ?? parts.count
-        if index == parts.count { parts.append((name, path.count > 1 ? .object([]) : .null)) }
+        if index == parts.count {
+            parts.append((name, path.count > 1 ? .object([]) : .null))
+        }
+
         parts[index].value = parts[index].value.changing(path.dropFirst(), change)
         return if case .array = self { .array(parts.map(\.value)) } else { .object(parts) }
     }
@@ -121,7 +156,9 @@ extension Collection<String> {
     /// Returns true if the words are among the elements, in the same order.
     fileprivate func contains(inOrder words: some Collection<String>) -> Bool {
         var rest = words[...]
-        for element in self where element == rest.first { rest = rest.dropFirst() }
+        for element in self where element == rest.first {
+            rest = rest.dropFirst()
+        }
         return rest.isEmpty
     }
 }

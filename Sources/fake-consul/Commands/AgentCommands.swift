@@ -6,29 +6,50 @@ import Scenarios
 
 extension Subcommand {
     static let agent: Subcommand = Subcommand(
-        "agent", AgentCommand.help.summary, flags: AgentCommand.flags.flags, usage: AgentCommand.usage,
-        run: AgentCommand.run)
+        "agent",
+        AgentCommand.help.summary,
+        flags: AgentCommand.flags.flags,
+        usage: AgentCommand.usage,
+        run: AgentCommand.run
+    )
 
     static let run: Subcommand = Subcommand(
-        "run", CommandHelp(of: "run").summary, flags: AgentCommand.flags.flags, usage: RunCommand.usage,
-        run: RunCommand.run)
+        "run",
+        CommandHelp(of: "run").summary,
+        flags: AgentCommand.flags.flags,
+        usage: RunCommand.usage,
+        run: RunCommand.run
+    )
 
     static let validate: Subcommand = consul("validate", reach: .none, action: validate).refusingFlags(repeatedAs: "")
 
     private static func validate(_ call: CommandCall) throws {
-        guard !call.arguments.isEmpty else { throw CommandError("Must specify at least one config file or directory") }
+        guard !call.arguments.isEmpty else {
+            throw CommandError("Must specify at least one config file or directory")
+        }
+
         let format = call.values["config-format"] ?? ""
         guard format.isEmpty || ConfigurationFormat(rawValue: format) != nil else {
             throw CommandError("-config-format must be either 'hcl' or 'json")
         }
+
         let warnings: [String]
         do {
             let files = call.arguments.map { "-config-file=\($0)" }
             let flags = try AgentFlags(parsing: format.isEmpty ? files : files + ["-config-format=\(format)"])
             (_, warnings) = try Machine.load(flags, isToStart: false)
-        } catch { throw CommandError("Config validation failed: \(AgentCommand.describe(error))") }
-        if call.isOn("quiet") { return }
-        for warning in warnings { Terminal.printError(warning) }
+        } catch {
+            throw CommandError("Config validation failed: \(AgentCommand.describe(error))")
+        }
+
+        if call.isOn("quiet") {
+            return
+        }
+
+        for warning in warnings {
+            Terminal.printError(warning)
+        }
+
         let isRefused = warnings.contains(where: Machine.isRefusal)
         Terminal.print(isRefused ? "fake-consul accepts this configuration." : "Configuration is valid!")
     }
@@ -55,19 +76,27 @@ enum AgentCommand {
     /// The message for wrong flags, or the help text if the user asked for it.
     static func explanation(of refusal: FlagSet.Refusal) -> String {
         switch refusal {
-        case .help: usage
-        case .invalid(let message): flags.explanation(of: refusal) + "==> error parsing flags: \(message)"
-        case .extra(let arguments): "==> Unexpected extra arguments: [\(arguments.joined(separator: " "))]"
+        case .help:
+            usage
+        case .invalid(let message):
+            flags.explanation(of: refusal) + "==> error parsing flags: \(message)"
+        case .extra(let arguments):
+            "==> Unexpected extra arguments: [\(arguments.joined(separator: " "))]"
         }
     }
 
     fileprivate static func run(_ arguments: [String]) -> Int32 {
         let flags: AgentFlags
-        do throws(FlagSet.Refusal) { flags = try AgentFlags(parsing: arguments) } catch {
+        do throws(FlagSet.Refusal) {
+            flags = try AgentFlags(parsing: arguments)
+        } catch {
             Terminal.printError(explanation(of: error))
             return 1
         }
-        do { return try start(flags).run() } catch {
+
+        do {
+            return try start(flags).run()
+        } catch {
             Terminal.printError("==> \(describe(error))")
             return 1
         }
@@ -78,7 +107,10 @@ enum AgentCommand {
         let (configuration, warnings) = try Machine.load(flags)
         try configuration.checkBeforeStart()
         return try AgentProcess(
-            configuration, warnings: warnings, scenarios: .library, configurationPaths: flags.configurationPaths,
+            configuration,
+            warnings: warnings,
+            scenarios: .library,
+            configurationPaths: flags.configurationPaths,
             watching: AgentWatches.start
         ) { try Machine.load(flags).configuration }
     }
@@ -100,21 +132,26 @@ enum RunCommand {
     fileprivate static func run(_ arguments: [String]) -> Int32 {
         var command: [String] = []
         let flags: AgentFlags
-        do throws(FlagSet.Refusal) { flags = try AgentFlags(parsing: standardFlags + arguments, rest: &command) } catch
-        {
+        do throws(FlagSet.Refusal) {
+            flags = try AgentFlags(parsing: standardFlags + arguments, rest: &command)
+        } catch {
             Terminal.printError(error == .help ? usage : explain(error))
             return 1
         }
+
         guard !command.isEmpty else {
             Terminal.printError("No command to run\n\n\(usage)")
             return 1
         }
+
         return runEach(command, arguments.dropLast(command.count)) ?? run(command, flags)
     }
 
     /// Runs the command against a new simulation. Returns its exit status.
     static func run(_ command: [String], _ flags: AgentFlags) -> Int32 {
-        do { return try AgentCommand.start(flags).run(command) } catch {
+        do {
+            return try AgentCommand.start(flags).run(command)
+        } catch {
             Terminal.printError("==> \(AgentCommand.describe(error))")
             return 1
         }
@@ -130,16 +167,28 @@ enum RunCommand {
 
     /// Returns the exit status of a run against each release in `-sim-consul-version`; nil if it is not a list.
     private static func runEach(_ command: [String], _ options: [String]) -> Int32? {
-        var (list, recording) = ("", "")
+        var list = ""
+        var recording = ""
         _ = try? AgentCommand.flags.parse(options) { name, value in
-            if name == "sim-consul-version" { list = value }
-            if name == "sim-record" { recording = value }
+            if name == "sim-consul-version" {
+                list = value
+            }
+            if name == "sim-record" {
+                recording = value
+            }
         }
+
         guard list.contains(",") else { return nil }
+
         do {
             let names = list.split(separator: ",").map(String.init)
             let releases = try names.map { try Subcommand.release($0, of: "sim-consul-version") }.sorted()
-            return try run(command, options.last == "--" ? options.dropLast() : options, releases, recording)
+            return try run(
+                command,
+                options.last == "--" ? options.dropLast() : options,
+                releases,
+                recording
+            )
         } catch {
             Terminal.printError("fake-consul run: \(error)")
             return 1
@@ -150,31 +199,55 @@ enum RunCommand {
     ///
     /// - Parameter path: the file for the recording of the first run; empty for a temporary one.
     /// - Returns: the exit status of the first run that failed, or 0.
-    private static func run(_ command: [String], _ options: [String], _ releases: [ConsulRelease], _ path: String)
-        throws -> Int32
-    {
+    private static func run(
+        _ command: [String],
+        _ options: [String],
+        _ releases: [ConsulRelease],
+        _ path: String
+    ) throws -> Int32 {
         let recording = path.isEmpty ? "\(Environment["TMPDIR"] ?? "/tmp")/fake-consul-\(getpid()).simrec" : path
         var failures: [(release: ConsulRelease, status: Int32)] = []
         var rows = [["Consul", "Result", "Time"]]
         for release in releases {
             Terminal.printError("fake-consul run: with Consul \(release)")
-            let own = ["-sim-consul-version=\(release)", "-sim-record=" + (rows.count == 1 ? recording : "")]
+            let own = [
+                "-sim-consul-version=\(release)",
+                "-sim-record=" + (rows.count == 1 ? recording : ""),
+            ]
+
             let start = ContinuousClock.now
             let status = run(command, try AgentFlags(parsing: standardFlags + options + own))
             let time = GoDuration.format(.milliseconds((ContinuousClock.now - start).milliseconds / 100 * 100))
             rows.append(["\(release)", status == 0 ? "passed" : "failed with status \(status)", time])
-            if status != 0 { failures.append((release, status)) }
+
+            if status != 0 {
+                failures.append((release, status))
+            }
+
             // Ctrl-C is meant for all runs.
-            if status == 128 + SIGINT { break }
+            if status == 128 + SIGINT {
+                break
+            }
         }
+
         Terminal.printError("\n" + Terminal.table(rows).joined(separator: "\n"))
         // If even the oldest release fails, the upgrade is not the reason. Then the recording stays for a replay.
-        if failures.first?.release == releases.first { return failures[0].status }
-        defer { if path.isEmpty { unlink(recording) } }
+        if failures.first?.release == releases.first {
+            return failures[0].status
+        }
+        defer {
+            if path.isEmpty {
+                unlink(recording)
+            }
+        }
+
         for (release, _) in failures {
             let report = try? UpgradeReport(Recording(path: recording), to: release)
-            if let report { Terminal.printError("\n\(report)") }
+            if let report {
+                Terminal.printError("\n\(report)")
+            }
         }
+
         return failures.first?.status ?? 0
     }
 }

@@ -14,6 +14,7 @@ extension Subcommand {
 
     private static func lint(_ call: CommandCall) throws {
         guard !call.arguments.isEmpty else { throw CommandError("This command takes rule files") }
+
         let scraping = try scraping(of: call)
         var count = 0
         let files = try call.arguments.map(readRules)
@@ -24,13 +25,20 @@ extension Subcommand {
                 count += 1
             }
         }
-        if count > 0 { throw CommandError(assumptions(of: call), status: 2) }
+
+        if count > 0 {
+            throw CommandError(assumptions(of: call), status: 2)
+        }
+
         Terminal.print("All metrics and labels exist.")
     }
 
     private static func test(_ call: CommandCall) throws {
         let file = try readRules(try call.only("a rule file"))
-        if file.alerts.isEmpty { throw CommandError("\(file.name) has no alerts") }
+        if file.alerts.isEmpty {
+            throw CommandError("\(file.name) has no alerts")
+        }
+
         var options = AlertTest.Options(try scraping(of: call))
         options.keepsCurves = call.values["html"] != nil
         options.outage = try call.duration("outage", in: .zero...Duration.seconds(7_200))
@@ -45,10 +53,18 @@ extension Subcommand {
             progress.show("\($0) of \(scenarios.count * seeds) runs")
         }
         progress.clear()
-        if let name = call.values["junit"] { try write(report.junit, to: name) }
-        if let name = call.values["html"] { try write(report.html, to: name) }
+
+        if let name = call.values["junit"] {
+            try write(report.junit, to: name)
+        }
+        if let name = call.values["html"] {
+            try write(report.html, to: name)
+        }
+
         Terminal.print(call.isOn("json") ? report.json : "\(report)")
-        if !report.isGood { throw CommandError(assumptions(of: call), status: 2) }
+        if !report.isGood {
+            throw CommandError(assumptions(of: call), status: 2)
+        }
     }
 
     /// Tells what was assumed about Prometheus and the agents, as alerts may fail only for that.
@@ -66,10 +82,13 @@ extension Subcommand {
         if !call.isOn("disable-hostname") {
             lines.append("If the agents have telemetry.disable_hostname, add -disable-hostname.")
         }
+
         if call.values["sim-consul-version"] == nil, Environment[ConsulRelease.variable] == nil {
             lines.append(
-                "If your servers began with another Consul than \(ConsulRelease.standard), add -sim-consul-version.")
+                "If your servers began with another Consul than \(ConsulRelease.standard), add -sim-consul-version."
+            )
         }
+
         return lines.joined(separator: "\n")
     }
 
@@ -81,16 +100,21 @@ extension Subcommand {
             }
             scraping = try Scraping(parsing: try read(name), name: name)
         } else {
-            let (hasClients, hasExporter) = (call.isOn("clients"), call.isOn("exporter"))
+            let hasClients = call.isOn("clients")
+            let hasExporter = call.isOn("exporter")
             scraping = Scraping(job: call.values["job"], hasClients: hasClients, hasExporter: hasExporter)
         }
+
         scraping.hidesHostname = call.isOn("disable-hostname")
         scraping.release = try (call.values["sim-consul-version"] ?? Environment[ConsulRelease.variable]).map {
             try Subcommand.release($0, of: "sim-consul-version")
         }
+
         if let interval = try call.duration("interval", in: Scraping.limits) {
-            (scraping.interval, scraping.evaluationInterval) = (interval, interval)
+            scraping.interval = interval
+            scraping.evaluationInterval = interval
         }
+
         return scraping
     }
 

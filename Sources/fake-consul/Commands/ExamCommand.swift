@@ -4,77 +4,131 @@ import FakeConsul
 import LibC
 import Scenarios
 
-extension Subcommand { static let exam = Subcommand("exam", takesCommand: true, action: ExamRunner.hold) }
+extension Subcommand {
+    static let exam = Subcommand("exam", takesCommand: true, action: ExamRunner.hold)
+}
 
 /// `fake-consul exam`.
 private enum ExamRunner {
     static func hold(_ call: CommandCall) throws {
         try call.refuseArguments()
-        if call.isOn("list") { return try list() }
+        if call.isOn("list") {
+            return try list()
+        }
+
         let known = try call.values["like"].map { try ClientKind(named: $0) }
-        guard known != nil || call.command?.isEmpty == false else { throw call.misuse("No program to examine") }
+        guard known != nil || call.command?.isEmpty == false else {
+            throw call.misuse("No program to examine")
+        }
+
         if known != nil, let flag = ownFlags.first(where: { call.values[$0] != nil }) {
             throw CommandError("-\(flag): cannot be combined with -like")
         }
+
         var exam = Exam(command: call.command ?? [])
         exam.situations = try situations(call)
         exam.jobs = try call.integer("jobs") ?? 15 * Threads.processors
         guard exam.jobs > 0 else { throw CommandError("-jobs: must be at least 1") }
+
         if let text = call.values["peace"] {
-            guard let peace = try? GoDuration.parse(text), (.seconds(1)...Duration.seconds(3_600)).contains(peace)
-            else { throw CommandError("-peace: must be a duration from 1s to 1h, not \(text)") }
+            guard let peace = try? GoDuration.parse(text),
+                (.seconds(1)...Duration.seconds(3_600)).contains(peace)
+            else {
+                throw CommandError("-peace: must be a duration from 1s to 1h, not \(text)")
+            }
             exam.peace = peace
         }
-        (exam.setup, exam.state) = (call.values["setup"] ?? "", call.values["state"] ?? "")
+
+        exam.setup = call.values["setup"] ?? ""
+        exam.state = call.values["state"] ?? ""
         exam.configuration = try call.values["config-file"].map(read) ?? ""
         exam.consulVersion = try (call.values["sim-consul-version"] ?? Environment[ConsulRelease.variable]).map {
             try Subcommand.release($0, of: "sim-consul-version")
         }
+
         if let file = call.values["rules"] {
-            do { exam.rules = try ExamRule.rules(changedBy: read(file)) } catch {
+            do {
+                exam.rules = try ExamRule.rules(changedBy: read(file))
+            } catch {
                 throw CommandError("\(file):\(error)")
             }
         }
+
         let reports =
-            try call.values["report"].map { try Subcommand.reports($0, \ExamReport.html, \.json, \.junit) } ?? []
+            try call.values["report"].map {
+                try Subcommand.reports($0, \ExamReport.html, \.json, \.junit)
+            } ?? []
+
         for (file, _) in reports {
-            do { try Files.requireReplaceable(file) } catch { throw CommandError("-report: \(error)") }
+            do {
+                try Files.requireReplaceable(file)
+            } catch {
+                throw CommandError("-report: \(error)")
+            }
         }
+
         let baseline = try call.values["baseline"].map(read)
         if let baseline {
-            do { try ExamReport.check(baseline: baseline) } catch { throw CommandError("-baseline: \(error)") }
+            do {
+                try ExamReport.check(baseline: baseline)
+            } catch {
+                throw CommandError("-baseline: \(error)")
+            }
         }
 
         let report =
             try known.map { client in
                 let load = Load(client.name, .like(client, service: "web"))
                 return try ExamReport(
-                    examining: load, services: ["web", "api"], in: exam.situations, rules: exam.rules)
+                    examining: load,
+                    services: ["web", "api"],
+                    in: exam.situations,
+                    rules: exam.rules
+                )
             } ?? run(exam)
+
         Terminal.print("\(report)")
-        for (file, content) in reports { try Subcommand.write(report[keyPath: content], to: file) }
+        for (file, content) in reports {
+            try Subcommand.write(report[keyPath: content], to: file)
+        }
+
         let failures = report.situations.filter { $0.failure != nil }
         if !failures.isEmpty {
             let hint =
                 "If copies of the program disturb each other, for example by a fixed port, use $EXAM_PORT, or -jobs 1"
             throw CommandError("Some situations could not be examined. \(hint)")
         }
+
         let weak = report.situations.filter { $0.verdict > .good }.map(\.name).joined(separator: ",")
         if !weak.isEmpty, known == nil {
-            let flags = ownFlags.compactMap { flag in call.values[flag].map { "-\(flag) \(ScenarioRun.quoted($0)) " } }
+            let flags = ownFlags.compactMap { flag in
+                call.values[flag].map { "-\(flag) \(ScenarioRun.quoted($0)) " }
+            }
             Terminal.print("Again, only these: fake-consul exam -only \(weak) \(flags.joined())-- \(report.program)")
         }
+
         if known == nil, exam.state.isEmpty {
             Terminal.print(
-                "Consul does not see what the program makes of the answers. To see that, add: -state COMMAND")
+                "Consul does not see what the program makes of the answers. To see that, add: -state COMMAND"
+            )
         }
-        if reports.isEmpty { Terminal.print("For a page with a picture of each situation, add: -report exam.html") }
+
+        if reports.isEmpty {
+            Terminal.print("For a page with a picture of each situation, add: -report exam.html")
+        }
+
         guard let baseline else {
-            if !report.isPassed { throw CommandError("", status: 2) }
+            if !report.isPassed {
+                throw CommandError("", status: 2)
+            }
             return
         }
+
         let worse = try report.worsened(since: baseline).map(\.name).joined(separator: ", ")
-        if !worse.isEmpty { throw CommandError("Worse than in the baseline: \(worse)", status: 2) }
+        if !worse.isEmpty {
+            throw CommandError("Worse than in the baseline: \(worse)", status: 2)
+        }
+
         Terminal.print("Nothing is worse than in the baseline.")
     }
 
@@ -110,15 +164,25 @@ private enum ExamRunner {
                         done.progress.show("\(done.count) of \(count): \(situation.name)")
                     }
                 }
+
                 result { $0 = .success(report) }
-            } catch { result { $0 = .failure(error) } }
+            } catch {
+                result { $0 = .failure(error) }
+            }
+
             loop.stop()
         }
+
         let signals = SignalSource([SIGINT, SIGTERM, SIGHUP], on: loop) { _ in task.cancel() }
         loop.run()
         signals.close()
         done { $0.progress.clear() }
         guard let result = result({ $0 }) else { throw CommandError("the exam was interrupted") }
-        do { return try result.get() } catch is CancellationError { throw CommandError("the exam was interrupted") }
+
+        do {
+            return try result.get()
+        } catch is CancellationError {
+            throw CommandError("the exam was interrupted")
+        }
     }
 }

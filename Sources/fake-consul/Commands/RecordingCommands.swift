@@ -14,50 +14,86 @@ extension Subcommand {
             }
             return limit
         }
+
         let rate = try call.number("rate")
-        if let rate, rate <= 0 { throw CommandError("-rate: must be more than 0") }
+        if let rate, rate <= 0 {
+            throw CommandError("-rate: must be more than 0")
+        }
+
         let port = try call.integer("http-port") ?? 8500
-        guard (0...65535).contains(port) else { throw CommandError("-http-port: must be between 0 and 65535") }
+        guard (0...65535).contains(port) else {
+            throw CommandError("-http-port: must be between 0 and 65535")
+        }
 
         let recording = try Recording(path: path)
         let replay = try Replay(recording)
         Terminal.print("Replaying \(path): \(replay.summary)")
         try run(replay, upTo: limit, text: call.values["until-trace"], rate: rate)
-        if rate == nil { replay.events(last: 10).forEach(Terminal.print) }
+
+        if rate == nil {
+            replay.events(last: 10).forEach(Terminal.print)
+        }
+
         let time = GoDuration.format(replay.elapsed)
         Terminal.print("\(replay.requestCount) requests and \(replay.eventCount) events in \(time)")
-        if let ending = replay.ending { Terminal.print("The recording ends here: \(ending)") }
+
+        if let ending = replay.ending {
+            Terminal.print("The recording ends here: \(ending)")
+        }
         if replay.difference == nil {
             Terminal.print("The same happened as in the recording. Hash: \(replay.traceHash)")
         }
+
         if call.isOn("serve") {
             let token = try recording.managementToken()
             try replay.serve(port: port) { agents, simAddress in
                 for agent in agents where !agent.address.isEmpty {
                     Terminal.print("\(agent.name): \(replay.isDown(agent.name) ? "is down" : agent.url)")
                 }
-                if !token.isEmpty { Terminal.print("Token: \(token)") }
+
+                if !token.isEmpty {
+                    Terminal.print("Token: \(token)")
+                }
+
                 Terminal.print("The clock is paused: fake-consul sim clock resume -sim-addr \(simAddress)")
             }
         }
+
         if let difference = replay.difference {
             throw CommandError("The replay differs from the recording: \(difference)")
         }
     }
 
     /// Goes from event to event until one has the text.
-    private static func run(_ replay: Replay, upTo limit: Duration?, text: String?, rate: Double?) throws {
+    private static func run(
+        _ replay: Replay,
+        upTo limit: Duration?,
+        text: String?,
+        rate: Double?
+    ) throws {
         let start = ContinuousClock.now
         var seen = replay.eventCount
         while try replay.step(upTo: limit) {
-            if let rate { sleep(until: start + replay.elapsed / rate) }
+            if let rate {
+                sleep(until: start + replay.elapsed / rate)
+            }
+
             guard rate != nil || text != nil, replay.eventCount > seen else { continue }
+
             let events = replay.events(last: replay.eventCount - seen)
             seen = replay.eventCount
-            if rate != nil { events.forEach(Terminal.print) }
-            if let text, events.contains(where: { $0.contains(text) }) { return }
+
+            if rate != nil {
+                events.forEach(Terminal.print)
+            }
+            if let text, events.contains(where: { $0.contains(text) }) {
+                return
+            }
         }
-        if let text { throw CommandError("No event has the text '\(text)'") }
+
+        if let text {
+            throw CommandError("No event has the text '\(text)'")
+        }
     }
 
     private static func sleep(until time: ContinuousClock.Instant) {
@@ -71,20 +107,27 @@ extension Subcommand {
         guard let target = call.values["to"] else {
             throw CommandError("-to: name the release to upgrade to, such as 1.22")
         }
+
         let to = try release(target, of: "to")
         let recording = try Recording(path: path)
         let from = try call.values["from"].map { try release($0, of: "from") } ?? recording.release()
         if from == to {
             throw CommandError("The recording was made with Consul \(to). Add -from, the release before the upgrade")
         }
+
         let report = try UpgradeReport(recording, from: from, to: to)
         Terminal.print(call.isOn("json") ? report.json : "\(report)")
-        if report.isHarmful { throw CommandError("", status: 2) }
+
+        if report.isHarmful {
+            throw CommandError("", status: 2)
+        }
     }
 
     /// Reads a flag that names a Consul release.
     static func release(_ text: String, of flag: String) throws(CommandError) -> ConsulRelease {
-        if let release = ConsulRelease(text) { return release }
+        if let release = ConsulRelease(text) {
+            return release
+        }
         throw CommandError("-\(flag): must be \(ConsulRelease.form), not \(text)")
     }
 }

@@ -11,7 +11,10 @@ extension Subcommand {
     static let scenario = group("scenario", subcommands: scenarios)
 
     private static let runScenario: Subcommand = Subcommand(
-        "scenario run", takesCommand: true, action: ScenarioPlayer.play)
+        "scenario run",
+        takesCommand: true,
+        action: ScenarioPlayer.play
+    )
 
     private static let listScenarios: Subcommand = Subcommand("scenario list") { call in
         try call.refuseArguments()
@@ -27,9 +30,20 @@ extension Subcommand {
 
     private static let validateScenarios: Subcommand = Subcommand("scenario validate") { call in
         guard !call.arguments.isEmpty else { throw CommandError("This command takes files") }
+
         var flaws: [String] = []
-        for file in call.arguments { do { try ScenarioPlayer.read(file).check() } catch { flaws.append("\(error)") } }
-        if !flaws.isEmpty { throw CommandError(flaws.joined(separator: "\n")) }
+        for file in call.arguments {
+            do {
+                try ScenarioPlayer.read(file).check()
+            } catch {
+                flaws.append("\(error)")
+            }
+        }
+
+        if !flaws.isEmpty {
+            throw CommandError(flaws.joined(separator: "\n"))
+        }
+
         Terminal.print(call.arguments.count == 1 ? "The scenario is valid." : "The scenarios are valid.")
     }
 
@@ -52,13 +66,23 @@ enum ScenarioPlayer {
         if let text = call.values["sim-consul-version"] ?? environment {
             scenario.consulVersion = try Subcommand.release(text, of: "sim-consul-version")
         }
+
         let seed = try call.integer("seed").map { number in
-            guard let seed = UInt64(exactly: number) else { throw CommandError("-seed: must not be negative") }
+            guard let seed = UInt64(exactly: number) else {
+                throw CommandError("-seed: must not be negative")
+            }
             return seed
         }
-        if call.values["vary"] != nil { return try compare(scenario, seed: seed ?? 1, call) }
+
+        if call.values["vary"] != nil {
+            return try compare(scenario, seed: seed ?? 1, call)
+        }
+
         let reports =
-            try call.values["report"].map { try Subcommand.reports($0, \ScenarioRun.html, \.json, \.junit) } ?? []
+            try call.values["report"].map {
+                try Subcommand.reports($0, \ScenarioRun.html, \.json, \.junit)
+            } ?? []
+
         let recording = call.values["sim-record"]
         let run: ScenarioRun
         if let command = call.command {
@@ -67,22 +91,35 @@ enum ScenarioPlayer {
             }
             run = try play(scenario, for: command, seed: seed ?? 1, recording: recording)
         } else if let text = call.values["seeds"] {
-            if seed != nil { throw CommandError("-seed: cannot be combined with -seeds") }
+            if seed != nil {
+                throw CommandError("-seed: cannot be combined with -seeds")
+            }
             let found = try hunt(scenario, seeds: text, shard: call.values["shard"])
             run = recording == nil ? found : try scenario.run(seed: found.seed, recording: recording)
         } else {
-            if call.values["shard"] != nil { throw CommandError("-shard: needs -seeds") }
+            if call.values["shard"] != nil {
+                throw CommandError("-shard: needs -seeds")
+            }
             run = try scenario.run(seed: seed ?? 1, recording: recording)
         }
-        for (file, content) in reports { try Subcommand.write(run[keyPath: content], to: file) }
-        if run.holds { return call.command == nil ? Terminal.print("\(run)") : Terminal.printError("\(run)") }
-        if call.values["shrink"] == nil ? call.values["seeds"] != nil : call.isOn("shrink"), run.outcome != .impossible
+
+        for (file, content) in reports {
+            try Subcommand.write(run[keyPath: content], to: file)
+        }
+
+        if run.holds {
+            return call.command == nil ? Terminal.print("\(run)") : Terminal.printError("\(run)")
+        }
+
+        if call.values["shrink"] == nil ? call.values["seeds"] != nil : call.isOn("shrink"),
+            run.outcome != .impossible
         {
             Terminal.printError("\(run)\n\nLooking for the shortest story that still breaks ...\n")
             scenario = scenario.shortened(seed: run.seed)
             Terminal.print("# Breaks with: -seed \(run.seed)\n" + scenario.text)
             throw CommandError("", status: status(of: run))
         }
+
         let replay = recording.map { "\n  Look at it again: fake-consul replay \($0)" } ?? ""
         throw CommandError("\(run)\(replay)", status: status(of: run))
     }
@@ -109,22 +146,39 @@ enum ScenarioPlayer {
         for flag in ["shard", "shrink", "sim-record"] where call.values[flag] != nil {
             throw CommandError("-\(flag): cannot be combined with -vary")
         }
-        if call.command != nil { throw CommandError("-vary: only in virtual time, without a command") }
+
+        if call.command != nil {
+            throw CommandError("-vary: only in virtual time, without a command")
+        }
+
         let files = call.values["report"]?.split(separator: ",").map(String.init) ?? []
         if let file = files.first(where: { !$0.hasSuffix(".json") }) {
             throw CommandError("-report: \(file) must end with .json, because of -vary")
         }
+
         let seeds = try call.values["seeds"].map(range).map { UInt64($0.0)...UInt64($0.1) } ?? seed...seed
         let variations = try call.list("vary").map { text in
-            do { return try Variation(text, in: scenario) } catch { throw CommandError("-vary: \(error)") }
+            do {
+                return try Variation(text, in: scenario)
+            } catch {
+                throw CommandError("-vary: \(error)")
+            }
         }
+
         var progress = Progress()
         let comparison = try ScenarioComparison(scenario, variations, seeds: seeds) {
             progress.show("\(Int($0 * 100))%")
         }
         progress.clear()
-        for file in files { try Subcommand.write(comparison.json, to: file) }
-        if seeds.count > 1 { Terminal.print("The median of all seeds, and the worst in brackets:") }
+
+        for file in files {
+            try Subcommand.write(comparison.json, to: file)
+        }
+
+        if seeds.count > 1 {
+            Terminal.print("The median of all seeds, and the worst in brackets:")
+        }
+
         Terminal.table(comparison.table).forEach(Terminal.print)
         Terminal.print("Clusters ran with \(comparison.timing).")
     }
@@ -136,44 +190,69 @@ enum ScenarioPlayer {
         return bounds
     }
 
-    private static func hunt(_ scenario: Scenario, seeds text: String, shard: String?) throws -> ScenarioRun {
+    private static func hunt(
+        _ scenario: Scenario,
+        seeds text: String,
+        shard: String?
+    ) throws -> ScenarioRun {
         let bounds = try range(text)
         let part = shard.map { numbers($0, around: "/") } ?? (1, 1)
         guard let part, (1...part.1).contains(part.0) else {
             throw CommandError("-shard: must be a part such as 3/20, not \(shard ?? "")")
         }
+
         let seeds = stride(from: bounds.0 + part.0 - 1, through: bounds.1, by: part.1)
         let count = (bounds.1 - bounds.0 + part.1 - part.0 + 1) / part.1
         guard count > 0 else { throw CommandError("-shard: has no seeds") }
+
         var progress = Progress()
         var tenths = 0
         let run = try scenario.run(seeds: seeds.lazy.map { UInt64($0) }) { done in
             progress.show("\(done) of \(count) seeds")
-            if !progress.isShown, done * 10 / count > tenths { Terminal.printError("\(done) of \(count) seeds") }
+            if !progress.isShown, done * 10 / count > tenths {
+                Terminal.printError("\(done) of \(count) seeds")
+            }
             tenths = done * 10 / count
         }
-        if run.holds { Terminal.print("All \(count) seeds held. The last one:") }
+
+        if run.holds {
+            Terminal.print("All \(count) seeds held. The last one:")
+        }
+
         return run
     }
 
     private static func numbers(_ text: String, around separator: String) -> (Int, Int)? {
         let parts = text.split(separator: separator, omittingEmptySubsequences: false).map { Int($0) }
-        guard parts.count == 2, let first = parts[0], let last = parts[1], first >= 0, last < Int.max / 2 else {
+        guard parts.count == 2,
+            let first = parts[0],
+            let last = parts[1],
+            first >= 0,
+            last < Int.max / 2
+        else {
             return nil
         }
+
         return (first, last)
     }
 
     // MARK: Real time
 
-    private static func play(_ scenario: Scenario, for command: [String], seed: UInt64, recording: String?) throws
-        -> ScenarioRun
-    {
+    private static func play(
+        _ scenario: Scenario,
+        for command: [String],
+        seed: UInt64,
+        recording: String?
+    ) throws -> ScenarioRun {
         var arguments = ["-dev", "-http-port=0", "-sim-seed=\(seed)", "-hcl=" + scenario.settings]
         for (name, value) in scenario.shape.members {
             arguments.append("-sim-\(String(name.map { $0 == "_" ? "-" : $0 }))=\(value.text)")
         }
-        if let recording { arguments.append("-sim-record=" + recording) }
+
+        if let recording {
+            arguments.append("-sim-record=" + recording)
+        }
+
         let process = try AgentCommand.start(AgentFlags(parsing: arguments))
         var running: RunningScenario?
         var result: Result<ScenarioRun, any Error>?
@@ -181,22 +260,28 @@ enum ScenarioPlayer {
         _ = process.run(command) { status in
             isRunning = false
             running?.commandEnded(with: status)
-            if result != nil { process.end(with: 0) }
+            if result != nil {
+                process.end(with: 0)
+            }
         } beginning: { testbed, start in
             let begin = {
                 isRunning = true
                 start()
             }
+
             do {
                 running = try scenario.start(on: testbed, for: command, begin: begin) {
                     result = .success($0)
-                    if !isRunning { process.end(with: 0) }
+                    if !isRunning {
+                        process.end(with: 0)
+                    }
                 }
             } catch {
                 result = .failure(error)
                 process.end(with: 0)
             }
         }
+
         guard let result else { throw CommandError("the scenario was interrupted") }
         return try result.get()
     }

@@ -6,24 +6,38 @@ import Scenarios
 extension Subcommand {
     static var config: [Subcommand] { configEntries + intentions + peerings }
 
-    private static let configEntries = consulGroup("config", [deleteEntry, listEntries, readEntry, writeEntry])
+    private static let configEntries = consulGroup(
+        "config",
+        [deleteEntry, listEntries, readEntry, writeEntry]
+    )
 
     private static let writeEntry: Subcommand = consul("config write") { call in
         guard call.arguments.count == 1 else {
             throw CommandError("Must provide exactly one positional argument to specify the config entry to write")
         }
+
         let entry = try entry(in: call.arguments[0], call)
         let consul = try call.consul(orRefuse: "Error connect to Consul agent")
         let name = "\(entry.kind)/\(entry.name)"
         let isWritten = try call.explaining("Error writing config entry \(name)") {
             do {
                 return try consul.write(
-                    entry.json, ifStillAt: call.isOn("cas") ? call.values["modify-index"] ?? "0" : nil)
-            } catch { throw CommandError("\(error)" + (release.has(.configAdvice) ? advice(on: entry) : "")) }
+                    entry.json,
+                    ifStillAt: call.isOn("cas") ? call.values["modify-index"] ?? "0" : nil
+                )
+            } catch {
+                throw CommandError("\(error)" + (release.has(.configAdvice) ? advice(on: entry) : ""))
+            }
         }
-        if !isWritten { throw CommandError("Config entry not updated: \(name)") }
+
+        if !isWritten {
+            throw CommandError("Config entry not updated: \(name)")
+        }
+
         Terminal.print("Config entry written: \(name)")
-        if let warning = warning(of: entry) { Terminal.printError("WARNING: " + warning) }
+        if let warning = warning(of: entry) {
+            Terminal.printError("WARNING: " + warning)
+        }
     }
 
     private static func entry(in file: String, _ call: CommandCall) throws -> ClientConfigEntry {
@@ -58,7 +72,8 @@ extension Subcommand {
                 + "the proxy-defaults and service-defaults config entries. You can set "
                 + "AllowEnablingPermissiveMutualTLS=false at any time to disallow additional permissive "
                 + "configurations. To list services in permissive mode, \(list)"
-        default: return nil
+        default:
+            return nil
         }
     }
 
@@ -71,7 +86,10 @@ extension Subcommand {
     }
 
     private static let listEntries: Subcommand = consul("config list") { call in
-        guard let kind = call.given("kind") else { throw CommandError("Must specify the -kind parameter") }
+        guard let kind = call.given("kind") else {
+            throw CommandError("Must specify the -kind parameter")
+        }
+
         let consul = try call.consul(orRefuse: "Error connect to Consul agent")
         let entries = try call.explaining("Error listing config entries for kind \(GoQuote.quote(kind))") {
             let filter = call.given("filter").map { [(name: "filter", value: $0)] } ?? []
@@ -79,30 +97,51 @@ extension Subcommand {
                 try ClientConfigEntry(answer: $0, release)
             }
         }
-        for entry in entries { Terminal.print(entry.name) }
+
+        for entry in entries {
+            Terminal.print(entry.name)
+        }
     }
 
     private static let deleteEntry: Subcommand = consul("config delete") { call in
         let file = call.given("filename")
         let isNamed = call.given("kind") != nil || call.given("name") != nil
-        if file != nil, isNamed { throw CommandError("filename can't be used with kind or name") }
-        if file == nil, !isNamed { throw CommandError("Must specify the -kind or -filename parameter") }
+        if file != nil, isNamed {
+            throw CommandError("filename can't be used with kind or name")
+        }
+        if file == nil, !isNamed {
+            throw CommandError("Must specify the -kind or -filename parameter")
+        }
+
         var (kind, name) = file == nil ? try call.entryName() : ("", "")
         let index = call.values["modify-index"].flatMap { UInt64($0) } ?? 0
-        if call.isOn("cas"), index == 0 { throw CommandError("Must specify a -modify-index greater than 0 with -cas") }
-        if index != 0, !call.isOn("cas") { throw CommandError("Cannot specify -modify-index without -cas") }
+        if call.isOn("cas"), index == 0 {
+            throw CommandError("Must specify a -modify-index greater than 0 with -cas")
+        }
+        if index != 0, !call.isOn("cas") {
+            throw CommandError("Cannot specify -modify-index without -cas")
+        }
+
         if let file {
             let entry = try entry(in: file, call)
-            (kind, name) = (entry.kind, entry.name)
+            kind = entry.kind
+            name = entry.name
         }
+
         let consul = try call.consul(orRefuse: "Error connect to Consul agent")
         let answer = try call.explaining("Error deleting config entry \(kind)/\(name)") {
-            if name.isEmpty { throw CommandError("Both kind and name parameters must not be empty") }
+            if name.isEmpty {
+                throw CommandError("Both kind and name parameters must not be empty")
+            }
             let condition = index == 0 ? [] : [(name: "cas", value: "\(index)")]
             return try consul.delete(ConsulClient.path(ofEntry: kind, name), condition)
         }
+
         // Only a conditional deletion says whether it took place.
-        if index != 0, answer != .bool(true) { throw CommandError("Config entry not deleted: \(kind)/\(name)") }
+        if index != 0, answer != .bool(true) {
+            throw CommandError("Config entry not deleted: \(kind)/\(name)")
+        }
+
         Terminal.print("Config entry deleted: \(kind)/\(name)")
     }
 }
@@ -120,9 +159,14 @@ extension CommandCall {
             guard arguments.count > 1 else {
                 throw CommandError("Must specify two arguments: resource type and resource name")
             }
-            if arguments[1].hasPrefix("-") { throw CommandError("Must provide resource name right after type") }
+
+            if arguments[1].hasPrefix("-") {
+                throw CommandError("Must provide resource name right after type")
+            }
+
             switch arguments[0].split(separator: ".", omittingEmptySubsequences: false).count {
-            case 3: return (arguments[0], arguments[1])
+            case 3:
+                return (arguments[0], arguments[1])
             case 1:
                 throw CommandError(
                     "The shorthand name does not map to any existing resource type, please check `consul api-resources`"
@@ -142,16 +186,26 @@ extension ConsulClient {
     }
 
     /// Reads a configuration entry. It is an error if there is none.
-    fileprivate func entry(_ kind: String, _ name: String, _ query: Query = []) throws -> ClientConfigEntry {
+    fileprivate func entry(
+        _ kind: String,
+        _ name: String,
+        _ query: Query = []
+    ) throws -> ClientConfigEntry {
         if !ClientConfigEntry.kinds(Subcommand.release).contains(kind) {
             throw CommandError("invalid config entry kind: \(kind)")
         }
-        return try ClientConfigEntry(answer: get(Self.path(ofEntry: kind, name), query), Subcommand.release)
+
+        return try ClientConfigEntry(
+            answer: get(Self.path(ofEntry: kind, name), query),
+            Subcommand.release
+        )
     }
 
     /// Looks up a configuration entry; nil if there is none.
     func findEntry(_ kind: String, _ name: String, _ query: Query = []) throws -> JSONValue? {
-        do { return try entry(kind, name, query).json } catch let error as Refusal where error.status == 404 {}
+        do {
+            return try entry(kind, name, query).json
+        } catch let error as Refusal where error.status == 404 {}
         return nil
     }
 
@@ -167,20 +221,34 @@ extension ConsulClient {
 /// The commands for Consul's experimental v2 API. A simulated agent has none of its types, so it answers 404, as Consul
 /// does without the experiment.
 extension Subcommand {
-    static let resources = consulGroup("resource", [applyResource, deleteResource, listResources, readResource])
+    static let resources = consulGroup(
+        "resource",
+        [applyResource, deleteResource, listResources, readResource]
+    )
 
     private static let listResources: Subcommand = consul("resource list") { call in
         let type = try call.explaining("Incorrect argument format") {
-            guard let first = call.arguments.first else { throw CommandError("Must include resource type argument") }
+            guard let first = call.arguments.first else {
+                throw CommandError("Must include resource type argument")
+            }
+
             if call.arguments.count > 1, !call.arguments[1].hasPrefix("-") {
                 throw CommandError("Must include flag arguments after resource type")
             }
+
             guard first.count(where: { $0 == "." }) > 1 else {
                 throw CommandError("Must include resource type argument in group.version.kind format")
             }
+
             return first
         }
-        let answer = try call.ask(path(type), consistency(call), or: "Error reading resources for type \(type)")
+
+        let answer = try call.ask(
+            path(type),
+            consistency(call),
+            or: "Error reading resources for type \(type)"
+        )
+
         Terminal.print(answer.pretty(indentation: "    "))
     }
 
@@ -192,7 +260,11 @@ extension Subcommand {
     private static let readResource: Subcommand = consul("resource read") { call in
         let (type, name) = try call.resource()
         let answer = try call.ask(
-            "\(path(type))/\(name.escaped)", consistency(call), or: "Error reading resource \(type)/\(name)")
+            "\(path(type))/\(name.escaped)",
+            consistency(call),
+            or: "Error reading resource \(type)/\(name)"
+        )
+
         Terminal.print(answer.pretty(indentation: "    "))
     }
 
@@ -200,10 +272,11 @@ extension Subcommand {
         let (type, name) = try call.resource()
         let consul = try call.consul(orRefuse: "Error connect to Consul agent")
         try call.explaining("Error deleting resource \(type)/\(name)") {
-            do { try consul.delete("\(path(type))/\(name.escaped)") } catch let answer as ConsulClient.Refusal
-                where answer.status == 204
-            {}
+            do {
+                try consul.delete("\(path(type))/\(name.escaped)")
+            } catch let answer as ConsulClient.Refusal where answer.status == 204 {}
         }
+
         Terminal.print("\(type)/\(name) deleted")
     }
 
@@ -211,8 +284,10 @@ extension Subcommand {
         guard call.given("f") != nil || !call.arguments.isEmpty else {
             throw CommandError(
                 "Incorrect argument format: Must provide exactly one positional argument to specify the resource to "
-                    + "write")
+                    + "write"
+            )
         }
+
         throw CommandError("fake-consul does not know the types of Consul's experimental v2 API")
     }
 

@@ -15,7 +15,10 @@ struct ConsulClient {
         let text: String
         var description: String { "Unexpected response code: \(status) (\(text))" }
 
-        init(status: Int, text: String) { (self.status, self.text) = (status, text.trimmed) }
+        init(status: Int, text: String) {
+            self.status = status
+            self.text = text.trimmed
+        }
     }
 
     /// The agent's address if neither a flag nor the environment names one.
@@ -27,7 +30,11 @@ struct ConsulClient {
 
     /// Asks an agent a question. Returns nil if the answer is 404.
     func find(_ path: String, _ query: Query = []) throws -> JSONValue? {
-        do { return try get(path, query) } catch let refusal as Refusal where refusal.status == 404 { return nil }
+        do {
+            return try get(path, query)
+        } catch let refusal as Refusal where refusal.status == 404 {
+            return nil
+        }
     }
 
     /// Asks an agent a question. Any status but 200 is an error.
@@ -37,11 +44,13 @@ struct ConsulClient {
     }
 
     /// Sends a write with a JSON body, or none. Any status but 200 is an error.
-    @discardableResult func put(_ path: String, _ query: Query = [], _ body: JSONValue? = nil) throws -> JSONValue {
+    @discardableResult
+    func put(_ path: String, _ query: Query = [], _ body: JSONValue? = nil) throws -> JSONValue {
         JSONValue.reading(try send("PUT", path, query, body?.json ?? []).body) ?? .null
     }
 
-    @discardableResult func delete(_ path: String, _ query: Query = []) throws -> JSONValue {
+    @discardableResult
+    func delete(_ path: String, _ query: Query = []) throws -> JSONValue {
         JSONValue.reading(try send("DELETE", path, query).body) ?? .null
     }
 
@@ -52,25 +61,39 @@ struct ConsulClient {
     ///   - query: the parameters as they are meant.
     ///   - piece: gets each piece of the body as it comes, and returns false to hang up.
     func send(
-        _ method: String, _ path: String, _ query: Query = [], _ body: [UInt8] = [], patience: Duration = .seconds(660),
+        _ method: String,
+        _ path: String,
+        _ query: Query = [],
+        _ body: [UInt8] = [],
+        patience: Duration = .seconds(660),
         piece: ((ArraySlice<UInt8>) -> Bool)? = nil
     ) throws -> HTTPAnswer {
         let answer = try exchange(method, path, query, body, patience: patience, piece: piece)
-        if answer.status == 200 { return answer }
+        if answer.status == 200 {
+            return answer
+        }
         throw Refusal(status: answer.status, text: answer.text)
     }
 
     /// The same with answers of any status.
     func exchange(
-        _ method: String, _ path: String, _ query: Query, _ body: [UInt8], patience: Duration,
+        _ method: String,
+        _ path: String,
+        _ query: Query,
+        _ body: [UInt8],
+        patience: Duration,
         piece: ((ArraySlice<UInt8>) -> Bool)? = nil
     ) throws(CommandError) -> HTTPAnswer {
         let target = Self.target(path, parameters + query)
         do {
             let answer = try client.send(method, target, body, patience: patience, piece: piece)
-            guard [301, 307].contains(answer.status), let place = answer.header("Location"), place.hasPrefix("/") else {
+            guard [301, 307].contains(answer.status),
+                let place = answer.header("Location"),
+                place.hasPrefix("/")
+            else {
                 return answer
             }
+
             // The agent knows a path with a double slash by another name. After a 301, Go repeats a write as a read.
             let (method, body) = answer.status == 307 ? (method, body) : ("GET", [])
             return try client.redirected.send(method, place, body, patience: patience, piece: piece)
@@ -82,9 +105,13 @@ struct ConsulClient {
 
     /// The path with the parameters behind it, sorted by name as Go writes them.
     static func target(_ path: String, _ query: Query) -> String {
-        let escaped = query.sorted { $0.name < $1.name }.map {
-            "\(PercentEncoding.encodeQueryPart($0.name))=\(PercentEncoding.encodeQueryPart($0.value))"
-        }
+        let escaped =
+            query
+            .sorted { $0.name < $1.name }
+            .map {
+                "\(PercentEncoding.encodeQueryPart($0.name))=\(PercentEncoding.encodeQueryPart($0.value))"
+            }
+
         return path + (escaped.isEmpty ? "" : "?" + escaped.joined(separator: "&"))
     }
 }
@@ -92,11 +119,15 @@ struct ConsulClient {
 extension ConsulClient {
     init(_ call: CommandCall) throws {
         var headers: Query = []
-        if let token = try Self.token(call) { headers.append(("X-Consul-Token", token)) }
+        if let token = try Self.token(call) {
+            headers.append(("X-Consul-Token", token))
+        }
+
         if let credentials = Environment["CONSUL_HTTP_AUTH"], !credentials.isEmpty {
             let pair = credentials.contains(":") ? credentials : credentials + ":"
             headers.append(("Authorization", "Basic " + Base64.standard.encode(Array(pair.utf8))))
         }
+
         var tls = AgentClient.TLS()
         tls.caFile = call.setting("ca-file", "CONSUL_CACERT") ?? ""
         tls.caPath = call.setting("ca-path", "CONSUL_CAPATH") ?? ""
@@ -104,14 +135,22 @@ extension ConsulClient {
         tls.keyFile = call.setting("client-key", "CONSUL_CLIENT_KEY") ?? ""
         tls.serverName = call.setting("tls-server-name", "CONSUL_TLS_SERVER_NAME") ?? ""
         tls.verifies = Self.isOn("CONSUL_HTTP_SSL_VERIFY", byDefault: true)
+
         if tls.certFile.isEmpty != tls.keyFile.isEmpty {
             throw CommandError("both client cert and client key must be provided")
         }
+
         client = try AgentClient(
-            address: call.setting("http-addr", "CONSUL_HTTP_ADDR") ?? Self.standardAddress, headers: headers,
-            usesTLS: Self.isOn("CONSUL_HTTP_SSL", byDefault: false), tls: tls, proxiesFrom: { Environment[$0] })
+            address: call.setting("http-addr", "CONSUL_HTTP_ADDR") ?? Self.standardAddress,
+            headers: headers,
+            usesTLS: Self.isOn("CONSUL_HTTP_SSL", byDefault: false),
+            tls: tls,
+            proxiesFrom: { Environment[$0] }
+        )
+
         parameters = [
-            ("dc", call.values["datacenter"]), ("ns", call.setting("namespace", "CONSUL_NAMESPACE")),
+            ("dc", call.values["datacenter"]),
+            ("ns", call.setting("namespace", "CONSUL_NAMESPACE")),
             ("partition", call.setting("partition", "CONSUL_PARTITION")),
         ].compactMap { name, value in value.flatMap { $0.isEmpty ? nil : (name, $0) } }
     }
@@ -119,9 +158,20 @@ extension ConsulClient {
     /// Returns the value of a variable. Consul takes a wrong one for false, and warns.
     private static func isOn(_ variable: String, byDefault standard: Bool) -> Bool {
         guard let text = Environment[variable] else { return standard }
-        if let value = FlagSet.bool(text) { return value }
+
+        if let value = FlagSet.bool(text) {
+            return value
+        }
+
         let reason = "strconv.ParseBool: parsing \(GoQuote.quote(text)): invalid syntax"
-        Terminal.printError(CommandLog.warning("consul-api", "could not parse \(variable)", ["error": reason]))
+        Terminal.printError(
+            CommandLog.warning(
+                "consul-api",
+                "could not parse \(variable)",
+                ["error": reason]
+            )
+        )
+
         return false
     }
 
@@ -129,14 +179,20 @@ extension ConsulClient {
     private static func token(_ call: CommandCall) throws -> String? {
         let file = { (name: String?) throws -> String? in
             guard let name, !name.isEmpty else { return nil }
-            do { return String(decoding: try Subcommand.read(name), as: UTF8.self).trimmed } catch {
+            do {
+                return String(decoding: try Subcommand.read(name), as: UTF8.self).trimmed
+            } catch {
                 throw CommandError("Error loading token file \(name) : \(error)")
             }
         }
+
         let known = [
-            try file(call.values["token-file"]), call.values["token"], try file(Environment["CONSUL_HTTP_TOKEN_FILE"]),
+            try file(call.values["token-file"]),
+            call.values["token"],
+            try file(Environment["CONSUL_HTTP_TOKEN_FILE"]),
             Environment["CONSUL_HTTP_TOKEN"],
         ]
+
         return known.compactMap { $0 }.first { !$0.isEmpty }
     }
 }

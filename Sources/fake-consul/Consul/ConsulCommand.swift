@@ -31,29 +31,43 @@ extension Subcommand {
 
     /// Describes one of Consul's own commands. It speaks plain HTTP, so it works with real agents, too.
     static func consul(
-        _ name: String, reach: Reach = .namespace, action: @escaping @Sendable (CommandCall) throws -> Void
+        _ name: String,
+        reach: Reach = .namespace,
+        action: @escaping @Sendable (CommandCall) throws -> Void
     ) -> Subcommand {
         let options = { @Sendable in
             switch reach {
-            case .none: [FlagSet.Flag]()
-            case .agent: CommandHelp(of: "agent options").flags
-            case .servers, .namespace: ["agent", "server"].flatMap { CommandHelp(of: $0 + " options").flags }
+            case .none:
+                [FlagSet.Flag]()
+            case .agent:
+                CommandHelp(of: "agent options").flags
+            case .servers, .namespace:
+                ["agent", "server"].flatMap { CommandHelp(of: $0 + " options").flags }
             }
         }
-        let tenancy = { @Sendable in reach == .namespace ? ["namespace", "partition"].map(CommandHelp.shared) : [] }
+
+        let tenancy = { @Sendable in
+            reach == .namespace ? ["namespace", "partition"].map(CommandHelp.shared) : []
+        }
         return Subcommand(name, reach: options, flags: tenancy(), action: action)
     }
 
     /// A group of Consul's own commands, followed by the commands. Among them can be groups.
     static func consulGroup(_ name: String, _ subcommands: [Subcommand]) -> [Subcommand] {
         let depth = name.count { $0 == " " } + 1
-        let direct = subcommands.filter { $0.name.count { $0 == " " } == depth }.sorted { $0.name < $1.name }
+        let direct =
+            subcommands
+            .filter { $0.name.count { $0 == " " } == depth }
+            .sorted { $0.name < $1.name }
         return [group(name, of: "consul", subcommands: direct)] + subcommands
     }
 
     /// The same command, which refuses wrong flags as some of Consul's do: with another status, or with the reason once
     /// more at the end.
-    func refusingFlags(with status: Int32 = 1, repeatedAs prefix: String? = "Failed to parse args: ") -> Subcommand {
+    func refusingFlags(
+        with status: Int32 = 1,
+        repeatedAs prefix: String? = "Failed to parse args: "
+    ) -> Subcommand {
         Subcommand(name, summary(), flags: flags(), usage: usage()) { [self] arguments in
             let set = FlagSet(flags())
             do throws(FlagSet.Refusal) {
@@ -61,7 +75,9 @@ extension Subcommand {
                 return run(arguments)
             } catch {
                 _ = run(arguments)
-                if case .invalid(let reason) = error, let prefix { Terminal.printError(prefix + reason) }
+                if case .invalid(let reason) = error, let prefix {
+                    Terminal.printError(prefix + reason)
+                }
                 return status
             }
         }
@@ -72,25 +88,38 @@ extension Subcommand {
 enum Text {
     /// Reads an argument: `@FILE`, `-` for standard input, or the text itself.
     static func load(_ argument: String) throws(CommandError) -> [UInt8] {
-        if argument == "-" { return standardInput() }
+        if argument == "-" {
+            return standardInput()
+        }
         guard argument.hasPrefix("@") else { return Array(argument.utf8) }
         return try content(of: String(argument.dropFirst()))
     }
 
     /// The same for data and tokens. These errors begin with `Error!`.
     static func data(_ argument: String) throws(CommandError) -> [UInt8] {
-        do throws(CommandError) { return try load(argument) } catch { throw CommandError("Error! \(error.message)") }
+        do throws(CommandError) {
+            return try load(argument)
+        } catch {
+            throw CommandError("Error! \(error.message)")
+        }
     }
 
     /// Reads the file that an argument names, or standard input for `-`.
     static func read(_ argument: String) throws(CommandError) -> [UInt8] {
-        if argument.isEmpty { throw CommandError("Failed to load data: must specify a file path or '-' for stdin") }
+        if argument.isEmpty {
+            throw CommandError("Failed to load data: must specify a file path or '-' for stdin")
+        }
         return try content(of: argument)
     }
 
     private static func content(of file: String) throws(CommandError) -> [UInt8] {
-        if file == "-" { return standardInput() }
-        do throws(CommandError) { return try Subcommand.read(file) } catch {
+        if file == "-" {
+            return standardInput()
+        }
+
+        do throws(CommandError) {
+            return try Subcommand.read(file)
+        } catch {
             throw CommandError("Failed to read file: \(error.message)")
         }
     }
@@ -100,7 +129,11 @@ enum Text {
         var room = [UInt8](repeating: 0, count: 1 << 16)
         while true {
             let count = LibC.read(STDIN_FILENO, &room, room.count)
-            if count > 0 { bytes += room[..<count] } else if count == 0 || errno != EINTR { return bytes }
+            if count > 0 {
+                bytes += room[..<count]
+            } else if count == 0 || errno != EINTR {
+                return bytes
+            }
         }
     }
 }
@@ -120,7 +153,11 @@ extension String {
     var goTime: String {
         let parts = split(separator: "T")
         guard parts.count == 2 else { return self }
-        if hasSuffix("Z") { return "\(parts[0]) \(parts[1].dropLast()) +0000 UTC" }
+
+        if hasSuffix("Z") {
+            return "\(parts[0]) \(parts[1].dropLast()) +0000 UTC"
+        }
+
         let zone = parts[1].suffix(6).filter { $0 != ":" }
         return "\(parts[0]) \(parts[1].dropLast(6)) \(zone) \(zone)"
     }
@@ -129,13 +166,19 @@ extension String {
 /// Flags and arguments, as Consul's own commands read them.
 extension CommandCall {
     /// The value of a flag; empty without the flag.
-    func text(_ flag: String) -> String { values[flag] ?? "" }
+    func text(_ flag: String) -> String {
+        values[flag] ?? ""
+    }
 
     /// The flag's value; nil if it is empty or absent.
-    func given(_ flag: String) -> String? { lacks(flag) ? nil : text(flag) }
+    func given(_ flag: String) -> String? {
+        lacks(flag) ? nil : text(flag)
+    }
 
     /// Returns true if all of the flags are missing or empty.
-    func lacks(_ flags: String...) -> Bool { flags.allSatisfy { text($0).isEmpty } }
+    func lacks(_ flags: String...) -> Bool {
+        flags.allSatisfy { text($0).isEmpty }
+    }
 
     /// The flag's value, or that of the environment variable; nil if both are empty.
     func setting(_ flag: String, _ variable: String) -> String? {
@@ -148,35 +191,50 @@ extension CommandCall {
     /// The value of that parameter for `ask`; nil without the flag.
     var staleValue: String? { isOn("stale") ? "" : nil }
 
-    func duration(_ flag: String) -> Duration? { values[flag].flatMap { Duration(goText: $0) } }
+    func duration(_ flag: String) -> Duration? {
+        values[flag].flatMap { Duration(goText: $0) }
+    }
 
     /// The values of a flag that takes `key=value` and may be repeated, sorted by key. The last value of a key counts.
     func pairs(_ flag: String) -> [(name: String, value: JSONValue)] {
         var pairs: [String: String] = [:]
-        for (key, value) in list(flag).compactMap({ $0.cut(at: "=") }) { pairs[key] = value }
+        for (key, value) in list(flag).compactMap({ $0.cut(at: "=") }) {
+            pairs[key] = value
+        }
         return pairs.sorted { $0.key < $1.key }.map { ($0.key, .string($0.value)) }
     }
 
     func takeArguments(upTo most: Int) throws(CommandError) {
-        if arguments.count <= most { return }
+        if arguments.count <= most {
+            return
+        }
         throw CommandError("Too many arguments (expected \(most), got \(arguments.count))")
     }
 
     /// Refuses all arguments, with the message of `login`, `logout` and `connect proxy`.
     func takeFlagsOnly() throws(CommandError) {
-        if !arguments.isEmpty { throw CommandError("Should have no non-flag arguments.") }
+        if !arguments.isEmpty {
+            throw CommandError("Should have no non-flag arguments.")
+        }
     }
 
     /// Connects to the agent that the flags and the environment name. Flags win.
     ///
     /// - Parameter text: the beginning of the error message. Consul's commands do not all have the same.
     func consul(orRefuse text: String = "Error connecting to Consul agent") throws(CommandError) -> ConsulClient {
-        do { return try ConsulClient(self) } catch { throw CommandError("\(text): \(error)") }
+        do {
+            return try ConsulClient(self)
+        } catch {
+            throw CommandError("\(text): \(error)")
+        }
     }
 
     /// Does something, and puts a text before the message of its error: `Error! Did not write: ...`.
-    @discardableResult func explaining<Result>(_ text: String, _ work: () throws -> Result) throws -> Result {
-        do { return try work() } catch {
+    @discardableResult
+    func explaining<Result>(_ text: String, _ work: () throws -> Result) throws -> Result {
+        do {
+            return try work()
+        } catch {
             throw CommandError("\(text): \(error)", status: (error as? CommandError)?.status ?? 1)
         }
     }
@@ -185,7 +243,10 @@ extension CommandCall {
     ///
     /// - Parameter text: what to put before the message of an error.
     func ask(
-        _ path: String, _ query: KeyValuePairs<String, String?> = [:], of consul: ConsulClient? = nil, or text: String
+        _ path: String,
+        _ query: KeyValuePairs<String, String?> = [:],
+        of consul: ConsulClient? = nil,
+        or text: String
     ) throws -> JSONValue {
         let consul = try consul ?? self.consul()
         let query = query.compactMap { name, value in value.map { (name: name, value: $0) } }
@@ -195,9 +256,14 @@ extension CommandCall {
     /// Prints a result in the format that `-format` names.
     func show(json: JSONValue, text: String, indentation: StaticString = "    ") throws(CommandError) {
         switch values["format"] ?? "pretty" {
-        case "pretty": if !text.isEmpty { Terminal.print(text) }
-        case "json": Terminal.print(json.pretty(indentation: indentation))
-        case let format: throw CommandError("Unknown format: \(format)")
+        case "pretty":
+            if !text.isEmpty {
+                Terminal.print(text)
+            }
+        case "json":
+            Terminal.print(json.pretty(indentation: indentation))
+        case let format:
+            throw CommandError("Unknown format: \(format)")
         }
     }
 }
@@ -208,10 +274,14 @@ extension JSONValue {
     var sortedMembers: [(name: String, value: JSONValue)] { members.sorted { $0.name < $1.name } }
 
     /// The members of a member as `key=value`, sorted.
-    func pairs(_ name: String) -> [String] { self[name]?.sortedMembers.map { "\($0.name)=\($0.value.text)" } ?? [] }
+    func pairs(_ name: String) -> [String] {
+        self[name]?.sortedMembers.map { "\($0.name)=\($0.value.text)" } ?? []
+    }
 
     /// The bytes of a member in base64.
-    func bytes(_ name: String) -> [UInt8] { (try? Base64.standard.decode(text(name))) ?? [] }
+    func bytes(_ name: String) -> [UInt8] {
+        (try? Base64.standard.decode(text(name))) ?? []
+    }
 
     /// Returns an object or null as it is, and refuses other values like Go, which cannot make a `type` of them.
     func object(as type: String) throws(CommandError) -> JSONValue {
@@ -223,6 +293,7 @@ extension JSONValue {
         case .number: kind = "number"
         case .bool: kind = "bool"
         }
+
         throw CommandError("json: cannot unmarshal \(kind) into Go value of type \(type)")
     }
 
@@ -236,6 +307,7 @@ extension JSONValue {
         .object(
             members.compactMap { name, value in
                 value.flatMap { [.string(""), .array([]), .object([])].contains($0) ? nil : (name, $0) }
-            })
+            }
+        )
     }
 }

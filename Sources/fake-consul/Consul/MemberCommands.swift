@@ -5,7 +5,9 @@ import LibC
 import Scenarios
 
 extension Subcommand {
-    static var members: [Subcommand] { [listMembers, info, join, leave, forceLeave, keyring, reload, rtt, monitor] }
+    static var members: [Subcommand] {
+        [listMembers, info, join, leave, forceLeave, keyring, reload, rtt, monitor]
+    }
 
     private static let listMembers: Subcommand = consul("members", reach: .agent) { call in
         let pattern = try call.explaining("Failed to compile status regexp") {
@@ -15,21 +17,32 @@ extension Subcommand {
         let answer = try call.ask(
             "/v1/agent/members",
             ["segment": segment, "wan": call.isOn("wan") ? "1" : nil, "filter": call.given("filter")],
-            or: "Error retrieving members")
-        let members = answer.elements.map { Member($0, isOfAllSegments: segment == "_all") }.filter {
-            pattern.isMatch($0.status)
-        }.sorted { $0.rank.lexicographicallyPrecedes($1.rank) }
-        if members.isEmpty { throw CommandError("", status: 2) }
+            or: "Error retrieving members"
+        )
+
+        let members = answer.elements
+            .map { Member($0, isOfAllSegments: segment == "_all") }
+            .filter { pattern.isMatch($0.status) }
+            .sorted { $0.rank.lexicographicallyPrecedes($1.rank) }
+
+        if members.isEmpty {
+            throw CommandError("", status: 2)
+        }
+
         let rows =
             call.isOn("detailed")
             ? [["Node", "Address", "Status", "Tags"]] + members.map(\.details)
             : [["Node", "Address", "Status", "Type", "Build", "Protocol", "DC", "Partition", "Segment"]]
                 + members.map(\.row)
+
         Terminal.table(rows).forEach(Terminal.print)
     }
 
     private static let join: Subcommand = consul("join", reach: .agent) { call in
-        if call.arguments.isEmpty { throw call.misuse("At least one address to join must be specified.") }
+        if call.arguments.isEmpty {
+            throw call.misuse("At least one address to join must be specified.")
+        }
+
         let consul = try call.consul()
         let query = call.isOn("wan") ? [(name: "wan", value: "1")] : []
         var count = 0
@@ -37,9 +50,15 @@ extension Subcommand {
             do {
                 try consul.put("/v1/agent/join/" + address.escaped, query)
                 count += 1
-            } catch { Terminal.printError("Error joining address '\(address)': \(error)") }
+            } catch {
+                Terminal.printError("Error joining address '\(address)': \(error)")
+            }
         }
-        if count == 0 { throw CommandError("Failed to join any nodes.") }
+
+        if count == 0 {
+            throw CommandError("Failed to join any nodes.")
+        }
+
         Terminal.print("Successfully joined cluster by contacting \(count) nodes.")
     }
 
@@ -49,6 +68,7 @@ extension Subcommand {
             Terminal.print(Self.leave.usage())
             throw CommandError("")
         }
+
         let consul = try call.consul()
         try call.explaining("Error leaving") { try consul.put("/v1/agent/leave") }
         Terminal.print("Graceful leave complete")
@@ -58,11 +78,13 @@ extension Subcommand {
         guard call.arguments.count == 1 else {
             throw call.misuse("A single node name must be specified to force leave.")
         }
+
         let consul = try call.consul()
         try call.explaining("Error force leaving") {
             try consul.put(
                 "/v1/agent/force-leave/" + call.arguments[0].escaped,
-                ["prune", "wan"].filter(call.isOn).map { ($0, "1") })
+                ["prune", "wan"].filter(call.isOn).map { ($0, "1") }
+            )
         }
     }
 
@@ -71,9 +93,12 @@ extension Subcommand {
         guard let statistics = agent["Stats"] else {
             throw CommandError("Agent response did not contain 'Stats' key: \(agent.compact)")
         }
+
         for (name, values) in statistics.sortedMembers {
             Terminal.print(name + ":")
-            for (name, value) in values.sortedMembers { Terminal.print("\t\(name) = \(value.text)") }
+            for (name, value) in values.sortedMembers {
+                Terminal.print("\t\(name) = \(value.text)")
+            }
         }
     }
 
@@ -87,8 +112,15 @@ extension Subcommand {
         let consul = try call.consul()
         let isJSON = call.isOn("log-json")
         let level = call.values["log-level"] ?? "INFO"
-        let query = [(name: "loglevel", value: level), ("logjson", isJSON ? "true" : "")].filter { !$0.value.isEmpty }
-        for number in [SIGINT, SIGTERM] { _ = signal(number) { _ in _exit(0) } }
+        let query = [
+            (name: "loglevel", value: level),
+            ("logjson", isJSON ? "true" : ""),
+        ].filter { !$0.value.isEmpty }
+
+        for number in [SIGINT, SIGTERM] {
+            _ = signal(number) { _ in _exit(0) }
+        }
+
         var rest: [UInt8] = []
         var hasBegun = false
         do {
@@ -96,17 +128,23 @@ extension Subcommand {
                 try consul.send("GET", "/v1/agent/monitor", query, patience: .seconds(1 << 31)) { piece in
                     hasBegun = true
                     rest += piece
+
                     if let end = rest.lastIndex(of: UInt8(ascii: "\n")) {
                         Terminal.print(Array(rest[..<end]))
                         rest.removeSubrange(...end)
                     }
+
                     return true
                 }
             }
         } catch let failure as CommandError where !hasBegun && !failure.message.hasSuffix("unexpected EOF") {
             throw failure
         } catch {}
-        if !rest.isEmpty { Terminal.print(rest) }
+
+        if !rest.isEmpty {
+            Terminal.print(rest)
+        }
+
         Terminal.print("\nRemote side ended the monitor! This usually means that the")
         Terminal.print("remote side has exited or crashed.")
         throw CommandError("")
@@ -120,16 +158,24 @@ extension Subcommand {
             ("use", "PUT", "Changing primary gossip encryption key..."),
             ("remove", "DELETE", "Removing gossip encryption key..."),
         ].filter { !call.values[$0.0, default: ""].isEmpty }
+
         let lists = ["list", "list-primary"].filter(call.isOn)
-        if changes.isEmpty, lists.isEmpty { throw CommandError(keyring.usage()) }
-        if changes.count + lists.count > 1 { throw CommandError("Only a single action is allowed") }
+        if changes.isEmpty, lists.isEmpty {
+            throw CommandError(keyring.usage())
+        }
+        if changes.count + lists.count > 1 {
+            throw CommandError("Only a single action is allowed")
+        }
+
         let factor = call.values["relay-factor"].flatMap { Int($0) } ?? 0
         guard (0...5).contains(factor) else {
             throw CommandError("Error parsing relay factor: Relay factor must be in range: [0, 5]")
         }
+
         if call.isOn("local-only"), !call.isOn("list") {
             throw CommandError("Error validating local-only: local-only can only be set for list requests")
         }
+
         let consul = try call.consul()
         let path = "/v1/operator/keyring"
         var query = factor == 0 ? [] : [(name: "relay-factor", value: "\(factor)")]
@@ -139,9 +185,14 @@ extension Subcommand {
             try call.explaining("error") { try consul.send(method, path, query, body) }
             return
         }
+
         let isPrimary = call.isOn("list-primary")
         Terminal.print("==> Gathering installed \(isPrimary ? "primary " : "")encryption keys...")
-        if call.isOn("local-only") { query.append(("local-only", "true")) }
+
+        if call.isOn("local-only") {
+            query.append(("local-only", "true"))
+        }
+
         for pool in try call.explaining("error", { try consul.get(path, query) }).elements {
             let segment = pool.text("Segment")
             let name = pool["WAN"] == .bool(true) ? "WAN" : "\(pool.text("Datacenter")) (LAN)"
@@ -158,6 +209,7 @@ extension Subcommand {
         guard (1...2).contains(call.arguments.count) else {
             throw call.misuse("One or two node names must be specified")
         }
+
         let consul = try call.consul()
         let isWAN = call.isOn("wan")
         var nodes = call.arguments
@@ -166,34 +218,53 @@ extension Subcommand {
             let names = ["NodeName", "Datacenter"].map { agent["Config"]?[$0]?.text ?? "" }
             nodes.append(isWAN ? names.joined(separator: ".") : names[0])
         }
-        if isWAN, nodes.contains(where: { $0.split(separator: ".", omittingEmptySubsequences: false).count != 2 }) {
+
+        if isWAN,
+            nodes.contains(where: { $0.split(separator: ".", omittingEmptySubsequences: false).count != 2 })
+        {
             throw CommandError("Node names must be specified as <node name>.<datacenter> with -wan")
         }
+
         let path = "/v1/coordinate/" + (isWAN ? "datacenters" : "nodes")
         let answer = try call.ask(path, of: consul, or: "Error getting coordinates")
         let found = nodes.map { places(of: $0, isWAN: isWAN, answer) }
+
         // Only coordinates of the same area or segment have a distance.
-        guard let area = found[0].keys.sorted().first(where: { found[1][$0] != nil }), let first = found[0][area],
+        guard let area = found[0].keys.sorted().first(where: { found[1][$0] != nil }),
+            let first = found[0][area],
             let second = found[1][area]
         else {
             let missing = !isWAN && found[1].isEmpty && !found[0].isEmpty ? nodes[1] : nodes[0]
             throw CommandError("Could not find a coordinate for node \(GoQuote.quote(missing))")
         }
+
         let time = (Double(first.distance(to: second) ?? 0) / 1e6).fixed(digits: 3)
         Terminal.print(
-            "Estimated \(nodes[0]) <-> \(nodes[1]) rtt: \(time) ms (using \(isWAN ? "WAN" : "LAN") coordinates)")
+            "Estimated \(nodes[0]) <-> \(nodes[1]) rtt: \(time) ms (using \(isWAN ? "WAN" : "LAN") coordinates)"
+        )
     }
 
     /// The coordinates of a node by network segment, or those of `NODE.DATACENTER` by gossip area.
-    private static func places(of name: String, isWAN: Bool, _ answer: JSONValue) -> [String: Coordinate] {
+    private static func places(
+        of name: String,
+        isWAN: Bool,
+        _ answer: JSONValue
+    ) -> [String: Coordinate] {
         let parts = isWAN ? name.split(separator: ".", omittingEmptySubsequences: false).map(String.init) : [name]
-        let areas = isWAN ? answer.elements.filter { $0["Datacenter"]?.text == parts[1] } : [["Coordinates": answer]]
+        let areas =
+            isWAN
+            ? answer.elements.filter {
+                $0["Datacenter"]?.text == parts[1]
+            }
+            : [["Coordinates": answer]]
+
         var found: [String: Coordinate] = [:]
         for area in areas {
             for entry in area.list("Coordinates") where entry["Node"]?.text.lowercased() == parts[0].lowercased() {
                 found[(area["AreaID"] ?? entry["Segment"])?.text ?? ""] = Coordinate(entry["Coord"] ?? .null)
             }
         }
+
         return found
     }
 }
@@ -211,12 +282,17 @@ private struct Member {
         let host = IPAddress(json.text("Addr")).map(\.description) ?? ""
         address = host.withPort(json["Port"]?.text ?? "0")
         var tags = Dictionary(json["Tags"]?.sortedMembers.map { ($0.name, $0.value.text) } ?? []) { $1 }
-        if tags["ap", default: ""].isEmpty { tags["ap"] = "default" }
+
+        if tags["ap", default: ""].isEmpty {
+            tags["ap"] = "default"
+        }
+
         if isOfAllSegments, tags["role"] == "consul" {
             tags["segment"] = "<all>"
         } else if tags["segment", default: ""].isEmpty {
             tags["segment"] = "<default>"
         }
+
         self.tags = tags
     }
 
@@ -235,6 +311,11 @@ private struct Member {
     }
 
     var details: [String] {
-        [name, address, status, tags.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }.joined(separator: ",")]
+        [
+            name,
+            address,
+            status,
+            tags.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }.joined(separator: ","),
+        ]
     }
 }

@@ -5,17 +5,25 @@ import LibC
 
 extension Subcommand {
     static var `operator`: [Subcommand] {
-        let autopilot = [autopilotConfiguration, setAutopilotConfiguration, autopilotState].map { $0.refusingFlags() }
+        let autopilot = [
+            autopilotConfiguration,
+            setAutopilotConfiguration,
+            autopilotState,
+        ].map { $0.refusingFlags() }
+
         let raft = [listPeers, removePeer, transferLeader].map { $0.refusingFlags() }
         return consulGroup(
             "operator",
             consulGroup("operator autopilot", autopilot) + consulGroup("operator raft", raft)
-                + consulGroup("operator usage", [instances]) + since(.utilization, [utilization]))
+                + consulGroup("operator usage", [instances]) + since(.utilization, [utilization])
+        )
     }
 
     /// Consul refuses it before it reads the flags.
     private static let utilization = Subcommand(
-        "operator utilization", "Generate a Consul utilization bundle for license reporting", flags: [],
+        "operator utilization",
+        "Generate a Consul utilization bundle for license reporting",
+        flags: [],
         usage: "Usage: consul operator utilization [options]\n\n  Only Consul Enterprise can do this."
     ) { _ in
         Terminal.printError("operator utilization requires Consul Enterprise")
@@ -24,8 +32,12 @@ extension Subcommand {
 
     private static let listPeers: Subcommand = consul("operator raft list-peers", reach: .servers) { call in
         let answer = try call.ask(
-            "/v1/operator/raft/configuration", ["stale": call.staleValue], of: call.client(),
-            or: "Error getting peers: Failed to retrieve raft configuration")
+            "/v1/operator/raft/configuration",
+            ["stale": call.staleValue],
+            of: call.client(),
+            or: "Error getting peers: Failed to retrieve raft configuration"
+        )
+
         let servers = answer.list("Servers")
         let index = { (server: JSONValue) in UInt64(server.text("LastIndex")) ?? 0 }
         let isLeader = { (server: JSONValue) in server["Leader"] == .bool(true) }
@@ -34,23 +46,36 @@ extension Subcommand {
             let lag = newest &- index(server)
             let version = server.text("ProtocolVersion")
             return ["Node", "ID", "Address"].map { server[$0]?.text ?? "" } + [
-                isLeader(server) ? "leader" : "follower", server["Voter"]?.text ?? "false",
-                version.isEmpty ? "<=1" : version, "\(index(server))",
+                isLeader(server) ? "leader" : "follower",
+                server["Voter"]?.text ?? "false",
+                version.isEmpty ? "<=1" : version,
+                "\(index(server))",
                 isLeader(server) ? "-" : "\(lag) commit" + (lag == 1 ? "" : "s"),
             ]
         }
-        let head = ["Node", "ID", "Address", "State", "Voter", "RaftProtocol", "Commit Index", "Trails Leader By"]
+
+        let head = [
+            "Node", "ID", "Address", "State", "Voter", "RaftProtocol", "Commit Index", "Trails Leader By",
+        ]
         Terminal.table([head] + rows).forEach(Terminal.print)
     }
 
     private static let removePeer: Subcommand = consul("operator raft remove-peer", reach: .servers) { call in
         let consul = try call.client()
-        let given = ["address", "id"].compactMap { name in call.given(name).map { (name: name, value: $0) } }
+        let given = ["address", "id"].compactMap { name in
+            call.given(name).map { (name: name, value: $0) }
+        }
         guard let chosen = given.first else {
             throw CommandError("Error removing peer: an address or id is required for the peer to remove")
         }
-        if given.count > 1 { throw CommandError("Error removing peer: cannot give both an address and id") }
-        try call.explaining("Error removing peer") { try consul.delete("/v1/operator/raft/peer", [chosen]) }
+
+        if given.count > 1 {
+            throw CommandError("Error removing peer: cannot give both an address and id")
+        }
+
+        try call.explaining("Error removing peer") {
+            try consul.delete("/v1/operator/raft/peer", [chosen])
+        }
         Terminal.print("Removed peer with \(chosen.name) \(GoQuote.quote(chosen.value))")
     }
 
@@ -58,19 +83,36 @@ extension Subcommand {
         let consul = try call.client()
         let text = "Error transfering leadership: Failed to transfer leadership"
         var query = call.staleQuery
-        if release.has(.transferLeaderByID), let id = call.given("id") { query.append(("id", id)) }
+        if release.has(.transferLeaderByID), let id = call.given("id") {
+            query.append(("id", id))
+        }
+
         do {
             let answer = try consul.send("POST", "/v1/operator/raft/transfer-leader", query)
-            guard JSONValue.reading(answer.body)?["Success"] == .bool(true) else { throw CommandError("") }
-        } catch { throw CommandError("\(text) \(error)".trimmed) }
+            guard JSONValue.reading(answer.body)?["Success"] == .bool(true) else {
+                throw CommandError("")
+            }
+        } catch {
+            throw CommandError("\(text) \(error)".trimmed)
+        }
+
         Terminal.print("Success")
     }
 
     private static let configurationPath = "/v1/operator/autopilot/configuration"
 
-    private static func configuration(_ call: CommandCall, _ consul: ConsulClient, stale: String? = nil) throws
-        -> JSONValue
-    { try call.ask(configurationPath, ["stale": stale], of: consul, or: "Error querying Autopilot configuration") }
+    private static func configuration(
+        _ call: CommandCall,
+        _ consul: ConsulClient,
+        stale: String? = nil
+    ) throws -> JSONValue {
+        try call.ask(
+            configurationPath,
+            ["stale": stale],
+            of: consul,
+            or: "Error querying Autopilot configuration"
+        )
+    }
 
     static let autopilotConfiguration: Subcommand = consul("operator autopilot get-config", reach: .servers) { call in
         let settings = try configuration(call, call.client(), stale: call.staleValue)
@@ -84,31 +126,45 @@ extension Subcommand {
         var changes: [String: JSONValue] = [:]
         for setting in AutopilotSetting.all {
             guard let text = call.values[setting.flag] else { continue }
-            do { changes[setting.name] = try setting.value(text) } catch {
+
+            do {
+                changes[setting.name] = try setting.value(text)
+            } catch {
                 let message = "invalid value \(GoQuote.quote(text)) for flag -\(setting.flag): \(error)"
                 let set = FlagSet(Self.setAutopilotConfiguration.flags())
                 throw CommandError(set.explanation(of: .invalid(message)) + "Failed to parse args: " + message)
             }
         }
+
         let consul = try call.client()
         let settings = try configuration(call, consul)
         let body = AutopilotSetting.all.compactMap { setting in
             (changes[setting.name] ?? settings[setting.name]).map { (name: setting.name, value: $0) }
         }
         let answer = try call.explaining("Error setting Autopilot configuration") {
-            try consul.put(configurationPath, [("cas", settings["ModifyIndex"]?.text ?? "0")], .object(body))
+            try consul.put(
+                configurationPath,
+                [("cas", settings["ModifyIndex"]?.text ?? "0")],
+                .object(body)
+            )
         }
+
         guard answer == .bool(true) else {
             Terminal.print("Configuration could not be atomically updated, please try again")
             throw CommandError("")
         }
+
         Terminal.print("Configuration updated!")
     }
 
     static let autopilotState: Subcommand = consul("operator autopilot state", reach: .servers) { call in
         let state = try call.ask(
-            "/v1/operator/autopilot/state", ["stale": call.staleValue], of: call.client(),
-            or: "Error querying Autopilot state")
+            "/v1/operator/autopilot/state",
+            ["stale": call.staleValue],
+            of: call.client(),
+            or: "Error querying Autopilot state"
+        )
+
         try call.show(json: state, text: description(of: state))
     }
 
@@ -118,30 +174,44 @@ extension Subcommand {
             let gap = String(repeating: " ", count: width - title.count - 1)
             return title + ":" + gap + (object[title.filter { $0 != " " }]?.text ?? "")
         }
+
         let titles = [
             "Name", "Address", "Version", "Status", "Node Type", "Node Status", "Healthy", "Last Contact", "Last Term",
             "Last Index",
         ]
+
         var lines = ["Healthy", "Failure Tolerance", "Optimistic Failure Tolerance", "Leader"].map {
             line($0, 30, state)
         }
         lines += ["Voters:"] + state.list("Voters").map { "   " + $0.text } + ["Servers:"]
+
         for (id, server) in state["Servers"]?.sortedMembers ?? [] {
             lines += ["   " + id] + titles.map { "      " + line($0, 17, server) }
             let meta = server["Meta"]?.sortedMembers ?? []
-            if !meta.isEmpty { lines.append("      Meta") }
+            if !meta.isEmpty {
+                lines.append("      Meta")
+            }
             lines += meta.map { "         \(GoQuote.quote($0.name)): \(GoQuote.quote($0.value.text))" }
         }
+
         return lines.joined(separator: "\n") + "\n"
     }
 
     static let instances: Subcommand = consul("operator usage instances", reach: .servers) { call in
         try call.takeArguments(upTo: 0)
-        let (isBillable, isConnect) = (call.isOn("billable"), call.isOn("connect"))
-        if isBillable, isConnect { throw CommandError("Cannot specify both -billable and -connect flags") }
+        let isBillable = call.isOn("billable")
+        let isConnect = call.isOn("connect")
+        if isBillable, isConnect {
+            throw CommandError("Cannot specify both -billable and -connect flags")
+        }
+
         let isGlobal = call.isOn("all-datacenters")
         let answer = try call.ask(
-            "/v1/operator/usage", ["global": isGlobal ? "" : nil], or: "Error fetching usage information")
+            "/v1/operator/usage",
+            ["global": isGlobal ? "" : nil],
+            or: "Error fetching usage information"
+        )
+
         let usage = answer["Usage"]?.sortedMembers ?? []
         let total = { (name: String) in usage.reduce(0) { $0 + (Int($1.value.text(name)) ?? 0) } }
         if !isConnect {
@@ -149,15 +219,22 @@ extension Subcommand {
                 [datacenter] + ["Services", "BillableServiceInstances"].map { use[$0]?.text ?? "0" }
             }
             Terminal.print("Billable Service Instances Total: \(total("BillableServiceInstances"))")
-            for row in rows { Terminal.print("\(row[0]) Billable Service Instances: \(row[2])") }
+
+            for row in rows {
+                Terminal.print("\(row[0]) Billable Service Instances: \(row[2])")
+            }
+
             Terminal.print("\nBillable Services\n\(table("Services", rows, isGlobal: isGlobal))\n")
             let nodes = usage.map { "\($0.name)\t\($0.value["Nodes"]?.text ?? "0")\n" }.joined()
             let text = "Datacenter\tCount\t\t\n\(nodes)\t\nTotal\t\(total("Nodes"))"
             Terminal.print("\nNodes\n\(Terminal.aligned(text, padding: 6).trimmed)\n\n")
         }
+
         if !isBillable {
             let rows = usage.flatMap { (datacenter, use) in
-                (use["ConnectServiceInstances"]?.sortedMembers ?? []).map { [datacenter, $0.name, $0.value.text] }
+                (use["ConnectServiceInstances"]?.sortedMembers ?? []).map {
+                    [datacenter, $0.name, $0.value.text]
+                }
             }
             Terminal.print("Connect Services\n\(table("Type", rows, isGlobal: isGlobal))")
         }
@@ -172,30 +249,45 @@ extension Subcommand {
         } else {
             lines = lines.map { Array($0.dropFirst()) }
         }
-        return Terminal.aligned(lines.map { $0.joined(separator: "\t") }.joined(separator: "\n"), padding: 6).trimmed
+
+        return Terminal.aligned(
+            lines.map { $0.joined(separator: "\t") }.joined(separator: "\n"),
+            padding: 6
+        ).trimmed
     }
 }
 
 extension CommandCall {
     /// Connects with the error message of the commands of `operator` and `connect`.
-    func client() throws(CommandError) -> ConsulClient { try consul(orRefuse: "Error initializing client") }
+    func client() throws(CommandError) -> ConsulClient {
+        try consul(orRefuse: "Error initializing client")
+    }
 }
 
 /// One of Autopilot's settings, as a flag and as a member of its JSON.
 private struct AutopilotSetting {
-    enum Kind { case truth, number, duration, text }
+    enum Kind {
+        case truth, number, duration, text
+    }
 
     let name: String
     let kind: Kind
 
     static let all = [
-        ("CleanupDeadServers", Kind.truth), ("LastContactThreshold", .duration), ("MaxTrailingLogs", .number),
-        ("MinQuorum", .number), ("ServerStabilizationTime", .duration), ("RedundancyZoneTag", .text),
-        ("DisableUpgradeMigration", .truth), ("UpgradeVersionTag", .text),
+        ("CleanupDeadServers", Kind.truth),
+        ("LastContactThreshold", .duration),
+        ("MaxTrailingLogs", .number),
+        ("MinQuorum", .number),
+        ("ServerStabilizationTime", .duration),
+        ("RedundancyZoneTag", .text),
+        ("DisableUpgradeMigration", .truth),
+        ("UpgradeVersionTag", .text),
     ].map { AutopilotSetting(name: $0, kind: $1) }
 
     /// `cleanup-dead-servers`
-    var flag: String { String(name.flatMap { $0.isUppercase ? "-" + $0.lowercased() : String($0) }.dropFirst()) }
+    var flag: String {
+        String(name.flatMap { $0.isUppercase ? "-" + $0.lowercased() : String($0) }.dropFirst())
+    }
 
     /// The value in an agent's answer as `get-config` prints it.
     func text(_ value: JSONValue?) -> String {
@@ -234,9 +326,11 @@ extension Terminal {
                 for (line, used) in zip(start..<end, widths) {
                     lines[line][column] += String(repeating: " ", count: width - used)
                 }
+
                 start = max(end, start + 1)
             }
         }
+
         return lines.map { $0.joined() }.joined(separator: "\n")
     }
 }

@@ -7,7 +7,8 @@ extension Subcommand {
     static let peerings = consulGroup(
         "peering",
         [deletePeering, establishPeering, generatePeeringToken, listPeerings, readPeering]
-            + since(.peerExportsCommand, [listExportsToPeer]))
+            + since(.peerExportsCommand, [listExportsToPeer])
+    )
 
     private static let generatePeeringToken: Subcommand = consul("peering generate-token", reach: .agent) { call in
         let meta = call.pairs("meta")
@@ -17,8 +18,12 @@ extension Subcommand {
         let addresses = call.given("server-external-addresses")?.split(separator: ",", omittingEmptySubsequences: false)
             .map { JSONValue.string(String($0)) }
         let request = JSONValue.some(
-            ("PeerName", .string(name)), ("Partition", .string(call.text("partition"))), ("Meta", .object(meta)),
-            ("ServerExternalAddresses", .array(addresses ?? [])))
+            ("PeerName", .string(name)),
+            ("Partition", .string(call.text("partition"))),
+            ("Meta", .object(meta)),
+            ("ServerExternalAddresses", .array(addresses ?? []))
+        )
+
         let body = try call.explaining("Error generating peering token for \(name)") {
             try consul.send("POST", "/v1/peering/token", [], request.json).body
         }
@@ -29,11 +34,18 @@ extension Subcommand {
     private static let establishPeering: Subcommand = consul("peering establish", reach: .agent) { call in
         let meta = call.pairs("meta")
         let name = try call.peer()
-        if call.given("peering-token") == nil { throw CommandError("Missing the required -peering-token flag") }
+        if call.given("peering-token") == nil {
+            throw CommandError("Missing the required -peering-token flag")
+        }
+
         let consul = try call.consul()
         let request = JSONValue.some(
-            ("PeerName", .string(name)), ("PeeringToken", .string(call.text("peering-token"))),
-            ("Partition", .string(call.text("partition"))), ("Meta", .object(meta)))
+            ("PeerName", .string(name)),
+            ("PeeringToken", .string(call.text("peering-token"))),
+            ("Partition", .string(call.text("partition"))),
+            ("Meta", .object(meta))
+        )
+
         try call.explaining("Error establishing peering for \(name)") {
             try consul.send("POST", "/v1/peering/establish", [], request.json)
         }
@@ -43,23 +55,41 @@ extension Subcommand {
     private static let deletePeering: Subcommand = consul("peering delete", reach: .agent) { call in
         let name = try call.peer()
         let consul = try call.consul()
-        try call.explaining("Error deleting peering for \(name)") { try consul.delete("/v1/peering/" + name.escaped) }
+        try call.explaining("Error deleting peering for \(name)") {
+            try consul.delete("/v1/peering/" + name.escaped)
+        }
         Terminal.print("Successfully submitted peering connection, \(name), for deletion")
     }
 
     private static let listPeerings: Subcommand = consul("peering list", reach: .agent) { call in
         let isJSON = try call.wantsJSON()
         let consul = try call.consul(orRefuse: "Error connect to Consul agent")
-        let peerings = try call.explaining("Error listing peerings") { try consul.get("/v1/peerings").elements }
-        if isJSON { return Terminal.print(JSONValue.array(peerings).orderedJSON) }
-        if peerings.isEmpty { return Terminal.print("There are no peering connections.") }
+        let peerings = try call.explaining("Error listing peerings") {
+            try consul.get("/v1/peerings").elements
+        }
+
+        if isJSON {
+            return Terminal.print(JSONValue.array(peerings).orderedJSON)
+        }
+        if peerings.isEmpty {
+            return Terminal.print("There are no peering connections.")
+        }
+
         let rows = peerings.map { peering in
             [
-                peering.text("Name"), peering.text("State"), peering.count(of: "ImportedServices"),
-                peering.count(of: "ExportedServices"), peering.pairs("Meta").joined(separator: ","),
+                peering.text("Name"),
+                peering.text("State"),
+                peering.count(of: "ImportedServices"),
+                peering.count(of: "ExportedServices"),
+                peering.pairs("Meta").joined(separator: ","),
             ]
         }
-        Terminal.table([["Name", "State", "Imported Svcs", "Exported Svcs", "Meta"]] + rows).forEach(Terminal.print)
+
+        Terminal.table(
+            [
+                ["Name", "State", "Imported Svcs", "Exported Svcs", "Meta"]
+            ] + rows
+        ).forEach(Terminal.print)
     }
 
     private static let readPeering: Subcommand = consul("peering read", reach: .agent) { call in
@@ -80,9 +110,11 @@ extension Subcommand {
             let time = peering["StreamStatus"]?.text(name) ?? ""
             return time.isEmpty ? "<nil>" : time.goTime
         }
+
         let partition = text("Partition").isEmpty ? "" : "Partition:    \(text("Partition"))\n"
         let end = text("DeletedAt").isEmpty ? "" : "DeletedAt:    \(text("DeletedAt").prefix(19))Z\n"
         let meta = peering.pairs("Meta").map { "    \($0)\n" }.joined()
+
         // Consul has all addresses in one line.
         let addresses = peering.list("PeerServerAddresses").map { "    " + $0.text }.joined()
         return """
@@ -119,7 +151,9 @@ extension CommandCall {
         let name = try peer()
         let isJSON = try wantsJSON()
         let consul = try consul(orRefuse: "Error connect to Consul agent")
-        let peering = try explaining("Error reading peering") { try consul.find("/v1/peering/" + name.escaped) }
+        let peering = try explaining("Error reading peering") {
+            try consul.find("/v1/peering/" + name.escaped)
+        }
         guard let peering else { throw CommandError("No peering with name \(name) found.") }
         return (peering, isJSON)
     }
@@ -135,5 +169,7 @@ extension CommandCall {
 
 extension JSONValue {
     /// How many services a peering imports or exports.
-    fileprivate func count(of services: String) -> String { "\(self["StreamStatus"]?.list(services).count ?? 0)" }
+    fileprivate func count(of services: String) -> String {
+        "\(self["StreamStatus"]?.list(services).count ?? 0)"
+    }
 }

@@ -9,30 +9,53 @@ extension Subcommand {
         + consulGroup(
             "services",
             [deregisterServices, exportService, registerServices] + since(.exportedServices, [exportedServices])
-                + since(.importedServices, [importedServices]))
+                + since(.importedServices, [importedServices])
+        )
 
     private static let registerServices: Subcommand = consul("services register") { call in
         let meta = call.pairs("meta")
         try ServiceAddress.check(
-            call.text("address"), takesPort: false,
-            or: "Invalid Service address when using CLI flags. Use -port flag instead")
+            call.text("address"),
+            takesPort: false,
+            or: "Invalid Service address when using CLI flags. Use -port flag instead"
+        )
+
         let addresses = try call.pairs("tagged-address").map { tag, text in
             let address = try ServiceAddress.parse(text.text)
             try ServiceAddress.check(
-                address.text("Address"), takesPort: true, or: "Invalid Tagged address for tagged address '\(tag)'")
+                address.text("Address"),
+                takesPort: true,
+                or: "Invalid Tagged address for tagged address '\(tag)'"
+            )
+
             return (name: tag, value: address)
         }
+
         try requireFiles(call, or: "name", "flags", for: "registration")
         let texts = [
-            ("Kind", "kind"), ("ID", "id"), ("Name", "name"), ("Address", "address"), ("SocketPath", "socket"),
-        ].filter { !call.lacks($0.1) }.map { (name: $0, value: JSONValue.string(call.text($1))) }
+            ("Kind", "kind"),
+            ("ID", "id"),
+            ("Name", "name"),
+            ("Address", "address"),
+            ("SocketPath", "socket"),
+        ]
+        .filter { !call.lacks($0.1) }
+        .map { (name: $0, value: JSONValue.string(call.text($1))) }
+
         let service = JSONValue.object(
             texts + [
-                ("Tags", .array(call.list("tag").map(JSONValue.string))), ("Meta", .object(meta)),
-                ("Port", .number(try call.integer("port") ?? 0)), ("TaggedAddresses", .object(addresses)),
-            ])
+                ("Tags", .array(call.list("tag").map(JSONValue.string))),
+                ("Meta", .object(meta)),
+                ("Port", .number(try call.integer("port") ?? 0)),
+                ("TaggedAddresses", .object(addresses)),
+            ]
+        )
+
         let services = call.arguments.isEmpty ? [service] : try definitions(in: call.arguments)
-        if !call.arguments.isEmpty { try services.forEach(ServiceAddress.check) }
+        if !call.arguments.isEmpty {
+            try services.forEach(ServiceAddress.check)
+        }
+
         let consul = try call.consul()
         for service in services {
             let name = service.text("Name")
@@ -58,9 +81,12 @@ extension Subcommand {
     }
 
     /// Fails if there are both files and the flag, or neither.
-    private static func requireFiles(_ call: CommandCall, or flag: String, _ words: String, for what: String)
-        throws(CommandError)
-    {
+    private static func requireFiles(
+        _ call: CommandCall,
+        or flag: String,
+        _ words: String,
+        for what: String
+    ) throws(CommandError) {
         guard call.arguments.isEmpty == call.lacks(flag) else { return }
         let needs = call.arguments.isEmpty ? "at least one argument or \(words)." : "arguments or -id, not both."
         throw CommandError("Service \(what) requires \(needs)")
@@ -73,15 +99,20 @@ extension Subcommand {
             let (configuration, warnings) = try Machine.load(flags)
             warnings.forEach(Terminal.printError)
             return configuration.services.map { $0.registration(isCheck: false) }
-        } catch { throw CommandError("Error: \(AgentCommand.describe(error))") }
+        } catch {
+            throw CommandError("Error: \(AgentCommand.describe(error))")
+        }
     }
 
     private static let exportService: Subcommand = consul("services export", reach: .agent) { call in
         guard let name = call.given("name") else { throw CommandError("Missing the required -name flag") }
-        let (peers, partitions) = (call.given("consumer-peers"), call.given("consumer-partitions"))
+
+        let peers = call.given("consumer-peers")
+        let partitions = call.given("consumer-partitions")
         if peers == nil, partitions == nil {
             throw CommandError("Missing the required -consumer-peers or -consumer-partitions flag")
         }
+
         let consumers = try consumers(peers, "Peer", "peer") + consumers(partitions, "Partition", "partition")
         let consul = try call.consul(orRefuse: "Error connect to Consul agent")
         let entryName = call.given("partition") ?? "default"
@@ -96,27 +127,39 @@ extension Subcommand {
         }
         let known = index.map { services[$0].list("Consumers") } ?? []
         let all = JSONValue.array(known + consumers.filter { !known.contains($0) })
+
         if let index {
             services[index] = services[index].setting("Consumers", to: all)
         } else {
             services.append(new.setting("Consumers", to: all))
         }
+
         let isWritten = try call.explaining("Error writing config entry") {
             try consul.write(
-                entry.setting("Services", to: .array(services)), ifStillAt: entry["ModifyIndex"]?.text ?? "0")
+                entry.setting("Services", to: .array(services)),
+                ifStillAt: entry["ModifyIndex"]?.text ?? "0"
+            )
         }
-        if !isWritten { throw CommandError("Config entry was changed during update. Please try again") }
+
+        if !isWritten {
+            throw CommandError("Config entry was changed during update. Please try again")
+        }
+
         let targets = [("cluster peers", peers), ("partitions", partitions)].compactMap { what, names in
             names.map { "to \(what) \(GoQuote.quote($0))" }
         }
         Terminal.print("Successfully exported service \(GoQuote.quote(name)) " + targets.joined(separator: " and "))
     }
 
-    private static func consumers(_ names: String?, _ member: String, _ what: String) throws(CommandError)
-        -> [JSONValue]
-    {
+    private static func consumers(
+        _ names: String?,
+        _ member: String,
+        _ what: String
+    ) throws(CommandError) -> [JSONValue] {
         let names = names?.split(separator: ",", omittingEmptySubsequences: false) ?? []
-        if names.contains("") { throw CommandError("Invalid \(what) \"\"") }
+        if names.contains("") {
+            throw CommandError("Invalid \(what) \"\"")
+        }
         return names.map { .object([(member, .string(String($0)))]) }
     }
 
@@ -126,48 +169,77 @@ extension Subcommand {
 
     private static let importedServices = listServices("imported", column: "Source Peer") { $0.text("SourcePeer") }
 
-    private static func listServices(_ kind: String, column: String, peers: @escaping @Sendable (JSONValue) -> String)
-        -> Subcommand
-    {
+    private static func listServices(
+        _ kind: String,
+        column: String,
+        peers: @escaping @Sendable (JSONValue) -> String
+    ) -> Subcommand {
         consul("services \(kind)-services", reach: .servers) { call in
             let format = call.values["format"] ?? "pretty"
             guard ["pretty", "json"].contains(format) else {
                 throw CommandError("Invalid format, valid formats are {pretty|json}")
             }
+
             let consul = try call.consul(orRefuse: "Error connect to Consul agent")
-            let all = try call.ask("/v1/\(kind)-services", of: consul, or: "Error reading \(kind) services").elements
+            let all = try call.ask(
+                "/v1/\(kind)-services",
+                of: consul,
+                or: "Error reading \(kind) services"
+            ).elements
+
             let services = try call.explaining("Error while creating filter") {
                 try PeeredServiceFilter(call.text("filter"), ofImports: kind == "imported").apply(to: all)
             }
-            if services.isEmpty { return Terminal.print("No \(kind) services found") }
-            if format == "json" { return Terminal.print(JSONValue.array(services).pretty(indentation: "    ")) }
+            if services.isEmpty {
+                return Terminal.print("No \(kind) services found")
+            }
+            if format == "json" {
+                return Terminal.print(JSONValue.array(services).pretty(indentation: "    "))
+            }
+
             let rows = services.map { [$0.text("Service"), peers($0)] }
             Terminal.table([["Service", column]] + rows).forEach(Terminal.print)
         }
     }
 
     static let maintenance: Subcommand = consul("maint", reach: .agent) { call in
-        let (enables, disables, id) = (call.isOn("enable"), call.isOn("disable"), call.given("service"))
+        let enables = call.isOn("enable")
+        let disables = call.isOn("disable")
+        let id = call.given("service")
         let reason = call.given("reason")
-        if enables, disables { throw CommandError("Only one of -enable or -disable may be provided") }
-        if !enables, reason != nil { throw CommandError("Reason may only be provided with -enable") }
-        if !enables, !disables, id != nil { throw CommandError("Service requires either -enable or -disable") }
+
+        if enables, disables {
+            throw CommandError("Only one of -enable or -disable may be provided")
+        }
+        if !enables, reason != nil {
+            throw CommandError("Reason may only be provided with -enable")
+        }
+        if !enables, !disables, id != nil {
+            throw CommandError("Service requires either -enable or -disable")
+        }
+
         let consul = try call.consul()
         guard enables || disables else { return try listMaintenance(call, consul) }
+
         let what = id == nil ? "node" : "service"
         try call.explaining("Error \(enables ? "enabling" : "disabling") \(what) maintenance") {
             let path = id.map { "/v1/agent/service/maintenance/" + PercentEncoding.encodePath($0) }
             let query = [("enable", "\(enables)")] + (enables ? [("reason", reason ?? "")] : [])
             try consul.put(path ?? "/v1/agent/maintenance", query.map { (name: $0, value: $1) })
         }
+
         Terminal.print(
             (id == nil ? "Node" : "Service") + " maintenance is now \(enables ? "enabled" : "disabled")"
-                + (id.map { " for \(GoQuote.quote($0))" } ?? ""))
+                + (id.map { " for \(GoQuote.quote($0))" } ?? "")
+        )
     }
 
     private static func listMaintenance(_ call: CommandCall, _ consul: ConsulClient) throws {
         let node = try call.explaining("Error querying Consul agent") { try consul.nodeName }
-        let checks = try call.explaining("Error getting checks") { try consul.get("/v1/agent/checks").sortedMembers }
+        let checks = try call.explaining("Error getting checks") {
+            try consul.get("/v1/agent/checks").sortedMembers
+        }
+
         for (_, check) in checks {
             let id = check.text("CheckID")
             if id == "_node_maintenance" {
@@ -177,6 +249,7 @@ extension Subcommand {
             } else {
                 continue
             }
+
             Terminal.print("  Reason: \(check.text("Notes"))\n")
         }
     }
@@ -184,13 +257,23 @@ extension Subcommand {
     /// `event`: fires a user event. The help text is Consul's: scripts compare it.
     static let event: Subcommand = consul("event", reach: .agent) { call in
         guard let name = call.given("name") else { throw call.misuse("Event name must be specified") }
+
         let filters = try call.eventFilters()
-        if call.arguments.count > 1 { throw call.misuse("Too many command line arguments.") }
+        if call.arguments.count > 1 {
+            throw call.misuse("Too many command line arguments.")
+        }
+
         let consul = try call.consul()
         try call.explaining("Error querying Consul agent") { try consul.nodeName }
         let answer = try call.explaining("Error firing event") {
-            try consul.send("PUT", "/v1/event/fire/" + name.escaped, filters, Array((call.arguments.first ?? "").utf8))
+            try consul.send(
+                "PUT",
+                "/v1/event/fire/" + name.escaped,
+                filters,
+                Array((call.arguments.first ?? "").utf8)
+            )
         }
+
         Terminal.print("Event ID: \(JSONValue.reading(answer.body)?.text("ID") ?? "")")
     }
 
@@ -199,32 +282,49 @@ extension Subcommand {
     private static let catalogDatacenters: Subcommand = consul("catalog datacenters", reach: .servers) { call in
         try call.takeArguments(upTo: 0)
         let names = try call.ask("/v1/catalog/datacenters", or: "Error listing datacenters").elements
-        for name in names { Terminal.print(name.text) }
+        for name in names {
+            Terminal.print(name.text)
+        }
     }
 
     private static let catalogNodes: Subcommand = consul("catalog nodes", reach: .servers) { call in
         var query = try call.nodeMeta()
         let consul = try call.consul()
-        if let near = call.given("near") { query.append(("near", near)) }
+        if let near = call.given("near") {
+            query.append(("near", near))
+        }
+
         if let filter = call.given("filter") {
             let bytes = try call.explaining("Could not process filter argument") { try Text.load(filter) }
             query.append(("filter", String(decoding: bytes, as: UTF8.self)))
         }
+
         let service = call.given("service").map(\.escaped)
         let nodes = try call.explaining("Error listing nodes" + (service == nil ? "" : " for service")) {
-            try consul.get(service.map { "/v1/catalog/service/" + $0 } ?? "/v1/catalog/nodes", query).elements
+            try consul.get(
+                service.map { "/v1/catalog/service/" + $0 } ?? "/v1/catalog/nodes",
+                query
+            ).elements
         }
-        if nodes.isEmpty { return printNothingFound("nodes") }
+
+        if nodes.isEmpty {
+            return printNothingFound("nodes")
+        }
+
         let isDetailed = call.isOn("detailed")
         let rows = nodes.map { node in
             let texts = ["Node", "ID", "Address", "Datacenter"].map(node.text)
-            if !isDetailed { return [texts[0], String(texts[1].prefix { $0 != "-" }), texts[2], texts[3]] }
+            if !isDetailed {
+                return [texts[0], String(texts[1].prefix { $0 != "-" }), texts[2], texts[3]]
+            }
+
             // An instance of a service has metadata of its own.
             return texts
                 + [node.pairs("TaggedAddresses"), node.pairs(service == nil ? "Meta" : "NodeMeta")].map {
                     $0.joined(separator: ", ")
                 }
         }
+
         let head = ["Node", "ID", "Address", "DC"] + (isDetailed ? ["TaggedAddresses", "Meta"] : [])
         Terminal.table([head] + rows).forEach(Terminal.print)
     }
@@ -241,11 +341,23 @@ extension Subcommand {
                 tags[service.text("Service"), default: []] += service.list("Tags").map(\.text)
             }
         } else {
-            let answer = try call.explaining("Error listing services") { try consul.get("/v1/catalog/services", query) }
-            for (name, list) in answer.members { tags[name] = list.elements.map(\.text) }
+            let answer = try call.explaining("Error listing services") {
+                try consul.get("/v1/catalog/services", query)
+            }
+            for (name, list) in answer.members {
+                tags[name] = list.elements.map(\.text)
+            }
         }
-        if tags.isEmpty { return printNothingFound("services") }
-        let rows = tags.sorted { $0.key < $1.key }.map { [$0.key, $0.value.sorted().joined(separator: ",")] }
+
+        if tags.isEmpty {
+            return printNothingFound("services")
+        }
+
+        let rows =
+            tags
+            .sorted { $0.key < $1.key }
+            .map { [$0.key, $0.value.sorted().joined(separator: ",")] }
+
         guard call.isOn("tags") else { return rows.forEach { Terminal.print($0[0]) } }
         Terminal.print(Terminal.table(rows, gap: 6).joined(separator: "\n").trimmed)
     }
@@ -261,17 +373,30 @@ extension JSONValue {
     /// Consul's own command loses some settings on the way. So agents refuse script checks: the script is missing
     /// (https://github.com/hashicorp/consul/issues/6923).
     fileprivate func registration(isCheck: Bool) -> JSONValue {
-        if case .array(let elements) = self { return .array(elements.map { $0.registration(isCheck: isCheck) }) }
+        if case .array(let elements) = self {
+            return .array(elements.map { $0.registration(isCheck: isCheck) })
+        }
+
         guard case .object(let members) = self else { return self }
+
         let lost = ["args", "disable_redirects", "os_service", "output_max_size", "token"]
         return .object(
-            members.filter { !lost.contains($0.name) }.map { name, value in
-                let words = name.split(separator: "_").map { $0.prefix(1).uppercased() + $0.dropFirst() }
-                let newName = name == "id" ? (isCheck ? "CheckID" : "ID") : words.joined()
-                // The names in these are the user's.
-                if ["config", "header", "meta", "tagged_addresses"].contains(name) { return (newName, value) }
-                return (newName, value.registration(isCheck: ["check", "checks"].contains(name)))
-            })
+            members
+                .filter { !lost.contains($0.name) }
+                .map { name, value in
+                    let words = name.split(separator: "_").map {
+                        $0.prefix(1).uppercased() + $0.dropFirst()
+                    }
+                    let newName = name == "id" ? (isCheck ? "CheckID" : "ID") : words.joined()
+
+                    // The names in these are the user's.
+                    if ["config", "header", "meta", "tagged_addresses"].contains(name) {
+                        return (newName, value)
+                    }
+
+                    return (newName, value.registration(isCheck: ["check", "checks"].contains(name)))
+                }
+        )
     }
 }
 
@@ -282,9 +407,14 @@ enum ServiceAddress {
         let words: String
         do throws(IOError) {
             let (host, port) = try HostPort.split(text)
-            if let port = Int(port) { return ["Address": .string(host), "Port": .number(port)] }
+            if let port = Int(port) {
+                return ["Address": .string(host), "Port": .number(port)]
+            }
             words = "strconv.Atoi: parsing \(GoQuote.quote(port)): invalid syntax"
-        } catch { words = error.message }
+        } catch {
+            words = error.message
+        }
+
         throw CommandError("Invalid Tagged \(Subcommand.release.has(.addressChecks) ? "a" : "A")ddress: \(words)")
     }
 
@@ -292,16 +422,28 @@ enum ServiceAddress {
     static func check(_ service: JSONValue) throws(CommandError) {
         let name = service.text("Name")
         try check(
-            service.text("Address"), takesPort: false,
-            or: "Invalid Service address for service '\(name)'. Use port field instead")
+            service.text("Address"),
+            takesPort: false,
+            or: "Invalid Service address for service '\(name)'. Use port field instead"
+        )
+
         for (tag, value) in service["TaggedAddresses"]?.sortedMembers ?? [] {
             let address = value.members.first { $0.name.lowercased() == "address" }?.value.text ?? ""
             try check(
-                address, takesPort: true, or: "Invalid Tagged address for tagged address '\(tag)' in service '\(name)'")
+                address,
+                takesPort: true,
+                or: "Invalid Tagged address for tagged address '\(tag)' in service '\(name)'"
+            )
         }
-        if Subcommand.release.has(.meshPorts) { return }
+
+        if Subcommand.release.has(.meshPorts) {
+            return
+        }
+
         let connect = service["Connect"]
-        if !service.list("Ports").isEmpty, connect?["Native"] == .bool(true) || connect?["SidecarService"] != nil {
+        if !service.list("Ports").isEmpty,
+            connect?["Native"] == .bool(true) || connect?["SidecarService"] != nil
+        {
             throw CommandError("Cannot use 'ports' with Consul Connect. Use 'port' instead.")
         }
     }
@@ -309,13 +451,21 @@ enum ServiceAddress {
     /// Throws an error, which begins with the text, if Consul refuses the address.
     static func check(_ address: String, takesPort: Bool, or text: String) throws(CommandError) {
         guard Subcommand.release.has(.addressChecks), !address.isEmpty else { return }
+
         let parts = try? HostPort.split(address)
         let host = parts?.host ?? address
         if IPAddress(host) == nil {
-            if isMalformedIP(host) { throw CommandError("\(text): malformed IP address: \(host)") }
-            if host.trimmed.isEmpty { throw CommandError("\(text): address cannot be empty") }
+            if isMalformedIP(host) {
+                throw CommandError("\(text): malformed IP address: \(host)")
+            }
+            if host.trimmed.isEmpty {
+                throw CommandError("\(text): address cannot be empty")
+            }
         }
-        if !takesPort, let parts, !parts.port.isEmpty { throw CommandError("\(text): address should not contain port") }
+
+        if !takesPort, let parts, !parts.port.isEmpty {
+            throw CommandError("\(text): address should not contain port")
+        }
     }
 
     /// Tells a wrong IP address from a host name, which can be any other text.
@@ -334,7 +484,11 @@ extension CommandCall {
         for (flag, pattern) in filters {
             _ = try explaining("Failed to compile \(flag) filter regexp") { try RegularExpression(pattern) }
         }
-        if !lacks("tag"), lacks("service") { throw CommandError("Cannot provide tag filter without service filter.") }
+
+        if !lacks("tag"), lacks("service") {
+            throw CommandError("Cannot provide tag filter without service filter.")
+        }
+
         return filters
     }
 
@@ -346,5 +500,9 @@ extension CommandCall {
 }
 
 extension ConsulClient {
-    fileprivate var nodeName: String { get throws { try get("/v1/agent/self")["Config"]?.text("NodeName") ?? "" } }
+    fileprivate var nodeName: String {
+        get throws {
+            try get("/v1/agent/self")["Config"]?.text("NodeName") ?? ""
+        }
+    }
 }

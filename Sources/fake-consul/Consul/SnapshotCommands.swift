@@ -10,7 +10,8 @@ extension Subcommand {
         + consulGroup(
             "snapshot",
             [inspectSnapshot.refusingFlags(repeatedAs: ""), restoreSnapshot, saveSnapshot]
-                + since(.snapshotDecoding, [decodeSnapshot.refusingFlags(repeatedAs: "")]))
+                + since(.snapshotDecoding, [decodeSnapshot.refusingFlags(repeatedAs: "")])
+        )
 
     private static let saveSnapshot: Subcommand = consul("snapshot save", reach: .servers) { call in
         var file = try call.file()
@@ -20,14 +21,19 @@ extension Subcommand {
             let name = file.lastIndex(of: "/").map { file[file.index(after: $0)...] } ?? file[...]
             let end = name.lastIndex(of: ".") ?? file.endIndex
             var middle = ""
-            if additions.contains("version") { middle += "-" + (try leaderVersion(call, consul)) }
+            if additions.contains("version") {
+                middle += "-" + (try leaderVersion(call, consul))
+            }
+
             if additions.contains("dc") {
                 let text = "Error connecting to Consul agent and fetching datacenter/version"
                 let agent = try call.ask("/v1/agent/self", of: consul, or: text)
                 middle += "-" + (agent["Config"]?.text("Datacenter") ?? "")
             }
+
             file = file[..<end] + middle + file[end...]
         }
+
         var bytes: [UInt8] = []
         var progress = Progress()
         let answer = try call.explaining("Error saving snapshot") {
@@ -37,6 +43,7 @@ extension Subcommand {
                 return true
             }
         }
+
         progress.clear()
         try call.explaining("Error verifying snapshot file") { try SnapshotArchive.read(bytes) }
         try call.explaining("Error writing unverified snapshot file") {
@@ -48,10 +55,13 @@ extension Subcommand {
     private static func leaderVersion(_ call: CommandCall, _ consul: ConsulClient) throws -> String {
         let health = try call.explaining("Error fetching version of Consul agent Leader") {
             // The status 429 means that a server is unhealthy.
-            do { return try consul.get("/v1/operator/autopilot/health") } catch let refusal as ConsulClient.Refusal
-                where refusal.status == 429
-            { return JSONValue.reading(Array(refusal.text.utf8)) ?? .null }
+            do {
+                return try consul.get("/v1/operator/autopilot/health")
+            } catch let refusal as ConsulClient.Refusal where refusal.status == 429 {
+                return JSONValue.reading(Array(refusal.text.utf8)) ?? .null
+            }
         }
+
         return health["Servers"]?.elements.first { $0["Leader"] == .bool(true) }?.text("Version") ?? ""
     }
 
@@ -61,7 +71,9 @@ extension Subcommand {
         let bytes = try call.explaining("Error opening snapshot file") { try read(file) }
         var progress = Progress()
         progress.show("Restoring \(size(bytes.count))")
-        try call.explaining("Error restoring snapshot") { try consul.send("PUT", "/v1/snapshot", [], bytes) }
+        try call.explaining("Error restoring snapshot") {
+            try consul.send("PUT", "/v1/snapshot", [], bytes)
+        }
         progress.clear()
         Terminal.print("Restored snapshot")
     }
@@ -71,10 +83,16 @@ extension Subcommand {
         let (metadata, state) = try unpack(file, call)
         var contents = SnapshotContents(
             keyDepth: call.isOn("kvdetails") ? max(0, Int(call.values["kvdepth"] ?? "") ?? 2) : nil,
-            keyPrefix: call.values["kvfilter"] ?? "")
+            keyPrefix: call.values["kvfilter"] ?? ""
+        )
+
         try call.explaining("Error extracting snapshot data") { try contents.read(state) }
         try call.explaining("Error outputting enhanced snapshot data") {
-            try call.show(json: contents.json(metadata), text: contents.table(metadata), indentation: "   ")
+            try call.show(
+                json: contents.json(metadata),
+                text: contents.table(metadata),
+                indentation: "   "
+            )
         }
     }
 
@@ -92,12 +110,16 @@ extension Subcommand {
     }
 
     /// Reads an archive, or the two files that Raft keeps.
-    private static func unpack(_ file: String, _ call: CommandCall) throws -> (SnapshotMetadata, state: [UInt8]) {
+    private static func unpack(
+        _ file: String,
+        _ call: CommandCall
+    ) throws -> (SnapshotMetadata, state: [UInt8]) {
         let bytes = try call.explaining("Error opening snapshot file") { try read(file) }
         guard file.lowercased().split(separator: "/").last == "state.bin" else {
             let archive = try call.explaining("Error reading snapshot") { try SnapshotArchive.read(bytes) }
             return (archive.metadata, archive.state)
         }
+
         let json = try call.explaining("Error reading meta.json from internal snapshot dir") {
             try read("\(Files.directory(of: file))/meta.json")
         }
@@ -108,7 +130,9 @@ extension Subcommand {
 
     /// A number of bytes for people: `1.5KB`.
     static func size(_ count: Int) -> String {
-        if count == 0 { return "0" }
+        if count == 0 {
+            return "0"
+        }
         let power = min(4, (Int.bitWidth - 1 - count.leadingZeroBitCount) / 10)
         let text = (Double(count) / Double(1 << (10 * power))).fixed(digits: 1)
         return (text.hasSuffix(".0") ? String(text.dropLast(2)) : text) + ["B", "KB", "MB", "GB", "TB"][power]
@@ -145,9 +169,13 @@ struct SnapshotContents {
         """.split(separator: " ").map(String.init)
 
     /// Calls a function with the type, the value and the size of each record.
-    static func forEachRecord(of state: [UInt8], _ body: (String, MessagePack, Int) -> Void) throws(FormatError) {
+    static func forEachRecord(
+        of state: [UInt8],
+        _ body: (String, MessagePack, Int) -> Void
+    ) throws(FormatError) {
         var reader = MessagePackReader(state)
         _ = try reader.value()
+
         // Consul counts the head as a part of the first record.
         var start = 0
         while !reader.isAtEnd {
@@ -164,21 +192,29 @@ struct SnapshotContents {
         try Self.forEachRecord(of: state) { name, value, size in
             Self.add(size, to: &kinds[name, default: (0, 0)])
             guard let keyDepth, name == "KVS", case .bytes(let bytes) = value["Key"] else { return }
+
             let key = String(decoding: bytes, as: UTF8.self)
-            if !keyPrefix.isEmpty, !key.hasPrefix(keyPrefix) { return }
+            if !keyPrefix.isEmpty, !key.hasPrefix(keyPrefix) {
+                return
+            }
+
             let parts = key.split(separator: "/", omittingEmptySubsequences: false)
             Self.add(size, to: &prefixes[parts.prefix(keyDepth).joined(separator: "/"), default: (0, 0)])
         }
     }
 
-    private static func add(_ size: Int, to share: inout Share) { share = (share.count + 1, share.size + size) }
+    private static func add(_ size: Int, to share: inout Share) {
+        share = (share.count + 1, share.size + size)
+    }
 
     /// The largest first.
     private static func sorted(_ shares: [String: Share]) -> [(name: String, share: Share)] {
         shares.sorted { ($1.value.size, $0.key) < ($0.value.size, $1.key) }.map { ($0.key, $0.value) }
     }
 
-    private static func total(_ shares: [String: Share]) -> Int { shares.values.reduce(0) { $0 + $1.size } }
+    private static func total(_ shares: [String: Share]) -> Int {
+        shares.values.reduce(0) { $0 + $1.size }
+    }
 
     func table(_ metadata: SnapshotMetadata) -> String {
         let head = """
@@ -188,13 +224,17 @@ struct SnapshotContents {
              Term\t\(metadata.term)
              Version\t1
             """
+
         let tables = [("Type", kinds), ("Key Name", prefixes)].filter { $0.0 == "Type" || !$0.1.isEmpty }
         let text = tables.map { title, shares in
-            let rows = Self.sorted(shares).map { " \($0.name)\t\($0.share.count)\t\(Subcommand.size($0.share.size))\n" }
+            let rows = Self.sorted(shares).map {
+                " \($0.name)\t\($0.share.count)\t\(Subcommand.size($0.share.size))\n"
+            }
             let line = " ----\t----\t----\n"
             return "\n\n \(title)\tCount\tSize\n" + line + rows.joined() + line
                 + " Total\t\t\(Subcommand.size(Self.total(shares)))"
         }
+
         return Terminal.aligned(head + text.joined(), padding: 6, leastWidth: 8)
     }
 
@@ -202,15 +242,27 @@ struct SnapshotContents {
         let list = { (shares: [String: Share]) in
             JSONValue.array(
                 Self.sorted(shares).map {
-                    ["Name": .string($0.name), "Sum": .number($0.share.size), "Count": .number($0.share.count)]
-                })
+                    [
+                        "Name": .string($0.name),
+                        "Sum": .number($0.share.size),
+                        "Count": .number($0.share.count),
+                    ]
+                }
+            )
         }
+
         return [
             "Meta": [
-                "ID": .string(metadata.id), "Size": .number(metadata.size), "Index": .number("\(metadata.index)"),
-                "Term": .number("\(metadata.term)"), "Version": .number(1),
-            ], "Stats": list(kinds), "StatsKV": prefixes.isEmpty ? .null : list(prefixes),
-            "TotalSize": .number(Self.total(kinds)), "TotalSizeKV": .number(Self.total(prefixes)),
+                "ID": .string(metadata.id),
+                "Size": .number(metadata.size),
+                "Index": .number("\(metadata.index)"),
+                "Term": .number("\(metadata.term)"),
+                "Version": .number(1),
+            ],
+            "Stats": list(kinds),
+            "StatsKV": prefixes.isEmpty ? .null : list(prefixes),
+            "TotalSize": .number(Self.total(kinds)),
+            "TotalSizeKV": .number(Self.total(prefixes)),
         ]
     }
 }
@@ -229,9 +281,13 @@ extension SnapshotContents {
     /// Returns the last of the values that are nested as bytes. Before it can be its kind.
     private static func unpacked(_ value: MessagePack) -> MessagePack {
         guard case .bytes(let bytes) = value else { return value }
+
         var reader = MessagePackReader(bytes)
         var last = MessagePack.null
-        while !reader.isAtEnd, let value = try? reader.value() { last = value }
+        while !reader.isAtEnd, let value = try? reader.value() {
+            last = value
+        }
+
         return last
     }
 

@@ -10,33 +10,52 @@ extension Subcommand {
 
     /// Describes a subcommand of `sim`. Each one calls the simulation's HTTP API.
     static func sim(
-        _ name: String, _ help: CommandHelp? = nil, action: @escaping @Sendable (CommandCall) throws -> Void
+        _ name: String,
+        _ help: CommandHelp? = nil,
+        action: @escaping @Sendable (CommandCall) throws -> Void
     ) -> Subcommand {
         let name = "sim " + name
         return Subcommand(name, help, flags: CommandHelp(of: "sim options").flags) { call in
-            if (help ?? CommandHelp(of: name)).arguments == "[options]" { try call.refuseArguments() }
+            if (help ?? CommandHelp(of: name)).arguments == "[options]" {
+                try call.refuseArguments()
+            }
             try action(call)
         }
     }
 
     /// The subcommands that move time and restart the simulation.
     static let clockCommands: [Subcommand] = [
-        sim("clock", action: clock), sim("advance", action: advance),
+        sim("clock", action: clock),
+        sim("advance", action: advance),
         sim("sleep") { call in
             let duration = try duration(call)
-            try call.report("POST", "/sim/v1/clock/sleep", body: Array(#"{"for":"\#(duration)"}"#.utf8), lines)
-        }, sim("reset") { call in try call.report("POST", "/sim/v1/reset", lines) },
+            try call.report(
+                "POST",
+                "/sim/v1/clock/sleep",
+                body: Array(#"{"for":"\#(duration)"}"#.utf8),
+                lines
+            )
+        },
+        sim("reset") { call in try call.report("POST", "/sim/v1/reset", lines) },
     ]
 
     private static func clock(_ call: CommandCall) throws {
         switch call.arguments {
         case []:
-            if call.values["rate"] != nil { throw CommandError("-rate: only works with `resume`") }
+            if call.values["rate"] != nil {
+                throw CommandError("-rate: only works with `resume`")
+            }
             try call.report("GET", "/sim/v1/clock", lines)
-        case ["pause"]: try call.report("PUT", "/sim/v1/clock", body: Array(#"{"mode":"paused"}"#.utf8), lines)
+        case ["pause"]:
+            try call.report("PUT", "/sim/v1/clock", body: Array(#"{"mode":"paused"}"#.utf8), lines)
         case ["resume"]:
             let rate = try call.number("rate") ?? 1
-            try call.report("PUT", "/sim/v1/clock", body: Array(#"{"mode":"running","rate":\#(rate)}"#.utf8), lines)
+            try call.report(
+                "PUT",
+                "/sim/v1/clock",
+                body: Array(#"{"mode":"running","rate":\#(rate)}"#.utf8),
+                lines
+            )
         default:
             let words = call.arguments.joined(separator: " ")
             throw CommandError("Expected `pause`, `resume` or no argument, not: \(words)")
@@ -44,11 +63,19 @@ extension Subcommand {
     }
 
     private static func advance(_ call: CommandCall) throws {
-        if call.isOn("to-next-event") { try call.refuseArguments() }
+        if call.isOn("to-next-event") {
+            try call.refuseArguments()
+        }
+
         let duration = call.isOn("to-next-event") ? nil : Duration(goText: try duration(call))
         let dead = call.values["dead"]?.split(separator: ",").map(String.init) ?? []
         let heartbeats = try Heartbeats(call.values["heartbeats"], dead: dead)
-        try call.report("POST", "/sim/v1/clock/advance", body: heartbeats.json(advancingBy: duration), lines)
+        try call.report(
+            "POST",
+            "/sim/v1/clock/advance",
+            body: heartbeats.json(advancingBy: duration),
+            lines
+        )
     }
 
     private static func duration(_ call: CommandCall) throws -> String {
@@ -62,8 +89,9 @@ extension Subcommand {
     private static func lines(_ clock: JSONValue) -> [String] {
         let isPaused = clock["mode"]?.text == "paused"
         let next = clock.text("next_event")
-        return ["\(clock.text("now")) " + (isPaused ? "(paused)" : "(running at rate \(clock["rate"]?.text ?? "1"))")]
-            + (isPaused && !next.isEmpty ? ["next event at \(next)"] : [])
+        return [
+            "\(clock.text("now")) " + (isPaused ? "(paused)" : "(running at rate \(clock["rate"]?.text ?? "1"))")
+        ] + (isPaused && !next.isEmpty ? ["next event at \(next)"] : [])
     }
 
     static let statusCommands: [Subcommand] = [
@@ -72,17 +100,26 @@ extension Subcommand {
             try call.report("GET", "/sim/v1/cluster" + (names.isEmpty ? "" : "?agents=\(names)"), status)
         },
         sim("listen") { call in
-            if call.arguments.isEmpty { throw CommandError("Expected the names of agents, such as c51") }
+            if call.arguments.isEmpty {
+                throw CommandError("Expected the names of agents, such as c51")
+            }
+
             let body = JSONValue.object([("agents", .array(call.arguments.map(JSONValue.string)))]).json
             try call.report("POST", "/sim/v1/listeners", body: body) { agents in
-                agents.elements.map { $0.list("http").first?.text ?? "\($0.text("name")) has no HTTP port" }
+                agents.elements.map {
+                    $0.list("http").first?.text ?? "\($0.text("name")) has no HTTP port"
+                }
             }
-        }, sim("instances") { call in try call.report("GET", "/sim/v1/instances") { instances($0.elements) } },
+        },
+        sim("instances") { call in
+            try call.report("GET", "/sim/v1/instances") { instances($0.elements) }
+        },
         sim("faults") { call in
             try call.report("GET", "/sim/v1/faults") { answer in
                 answer.elements.isEmpty ? ["No fault is active"] : answer.elements.map(fault)
             }
-        }, sim("seed") { call in try call.report("GET", "/sim/v1/seed") { [$0.text("seed")] } },
+        },
+        sim("seed") { call in try call.report("GET", "/sim/v1/seed") { [$0.text("seed")] } },
         sim("trace") { call in
             let count = try call.integer("lines") ?? 20
             try call.report("GET", "/sim/v1/trace?lines=\(count)") { trace in
@@ -100,44 +137,75 @@ extension Subcommand {
     ]
 
     private static func status(_ cluster: JSONValue) -> [String] {
-        var rows = [["Agent", "DC", "Role", "Process", "Raft", "Term", "Leader", "Last", "Commit", "Applied", "HTTP"]]
+        var rows = [
+            [
+                "Agent", "DC", "Role", "Process", "Raft", "Term", "Leader", "Last", "Commit", "Applied", "HTTP",
+            ]
+        ]
+
         for agent in cluster.list("agents") {
             let raft = agent["raft"]
             let leader = raft?.text("leader") ?? ""
             rows.append(
-                [agent["name"], agent["datacenter"], agent["role"], agent["process"]].map { $0?.text ?? "" } + [
-                    raft?["state"]?.text ?? "-", raft?["term"]?.text ?? "-", leader.isEmpty ? "-" : leader,
+                [
+                    agent["name"],
+                    agent["datacenter"],
+                    agent["role"],
+                    agent["process"],
+                ].map { $0?.text ?? "" } + [
+                    raft?["state"]?.text ?? "-",
+                    raft?["term"]?.text ?? "-",
+                    leader.isEmpty ? "-" : leader,
                 ] + ["last_index", "commit_index", "applied_index"].map { raft?[$0]?.text ?? "-" } + [
                     agent.text("http")
-                ])
+                ]
+            )
         }
+
         for group in cluster.list("groups") {
-            let http = group.text("http"), first = group.text("agents").prefix { !" ,".contains($0) }
+            let http = group.text("http")
+            let first = group.text("agents").prefix { !" ,".contains($0) }
             rows.append(
                 [
-                    group.text("agents"), group.text("datacenter"), "\(group.text("count")) clients",
+                    group.text("agents"),
+                    group.text("datacenter"),
+                    "\(group.text("count")) clients",
                     group.text("process"),
-                ] + Array(repeating: "-", count: 6) + [http.isEmpty ? "none: sim listen \(first)" : http + " ..."])
+                ] + Array(repeating: "-", count: 6) + [http.isEmpty ? "none: sim listen \(first)" : http + " ..."]
+            )
         }
+
         var lines = Terminal.table(rows)
         let servers = cluster.list("agents").filter { $0.text("role") == "server" }
         let multipliers = servers.map { $0.text("raft_multiplier") }.unique
-        if !multipliers.isEmpty { lines.append("Timing: raft_multiplier " + multipliers.joined(separator: " and ")) }
+        if !multipliers.isEmpty {
+            lines.append("Timing: raft_multiplier " + multipliers.joined(separator: " and "))
+        }
+
         let releases = Dictionary(grouping: cluster.list("agents")) { $0.text("consul_version") }
         for (release, agents) in releases.sorted(by: { $0.key < $1.key }) where releases.count > 1 {
             lines.append("Consul \(release): " + agents.map { $0.text("name") }.joined(separator: ", "))
         }
-        let programs = cluster.list("instances"), services = Dictionary(grouping: programs) { $0.text("service") }
+
+        let programs = cluster.list("instances")
+        let services = Dictionary(grouping: programs) { $0.text("service") }
         for (service, group) in services.sorted(by: { $0.key < $1.key }) {
             let running = group.count { $0.text("process") == "running" }
             lines.append("Service \(service): \(running) of \(group.count) instances are running")
         }
-        for link in cluster.list("links") { lines.append(self.link(link)) }
+
+        for link in cluster.list("links") {
+            lines.append(self.link(link))
+        }
+
         return lines + cluster.list("faults").map { "Fault " + fault($0) }
     }
 
     private static func instances(_ all: [JSONValue]) -> [String] {
-        if all.isEmpty { return ["No instances: start some with `fake-consul sim scale web 5`"] }
+        if all.isEmpty {
+            return ["No instances: start some with `fake-consul sim scale web 5`"]
+        }
+
         let rows = all.map { row in
             ["name", "address", "agent", "process", "calls", "failed", "note"].map { row.text($0) }
         }
@@ -146,7 +214,10 @@ extension Subcommand {
 
     private static func link(_ link: JSONValue) -> String {
         let ends = "Link \(link.text("from")) -> \(link.text("to")): "
-        if link["cut"] == .bool(true) { return ends + "cut" }
+        if link["cut"] == .bool(true) {
+            return ends + "cut"
+        }
+
         let jitter = link["jitter"]?.text ?? "0s"
         let loss = link["loss"]?.text ?? "0/1"
         return ends + "latency \(link.text("latency"))" + (jitter == "0s" ? "" : ", jitter \(jitter)")
@@ -177,36 +248,67 @@ extension Subcommand {
     private static func inject(_ kind: String) -> Subcommand {
         let forms = Fault.forms.filter { $0.name == kind }
         let members = forms.flatMap(\.members).distinct
-        let (argument, fields) = (members[0], members.dropFirst())
+        let argument = members[0]
+        let fields = members.dropFirst()
         let name = shortNames[kind] ?? flagName(kind)
         var flags = fields.map { field in
             let isSwitch = if case .flag = field.schema { true } else { false }
             return FlagSet.Flag(
-                flagName(field.name), isSwitch: isSwitch, placeholder: field.schema.placeholder, field.summary)
+                flagName(field.name),
+                isSwitch: isSwitch,
+                placeholder: field.schema.placeholder,
+                field.summary
+            )
         }
+
         if !Fault.momentaryKinds.contains(kind) {
-            flags.append(FlagSet.Flag("for", placeholder: "duration", "Undo the fault after this much virtual time."))
+            flags.append(
+                FlagSet.Flag(
+                    "for",
+                    placeholder: "duration",
+                    "Undo the fault after this much virtual time."
+                )
+            )
         }
+
         let (arguments, details) = usage(name, forms[0].summary, argument)
         let help = CommandHelp(
-            summary: forms[0].summary, arguments: arguments + " [options]", details: details, flags: flags)
+            summary: forms[0].summary,
+            arguments: arguments + " [options]",
+            details: details,
+            flags: flags
+        )
+
         return sim(name, help) { call in
             var call = call
-            if kind == "scale", call.arguments.count == 2 { call.values["count"] = call.arguments.removeLast() }
+            if kind == "scale", call.arguments.count == 2 {
+                call.values["count"] = call.arguments.removeLast()
+            }
+
             var members = [("kind", JSONValue.string(kind))]
-            if let value = try value(of: argument, call) { members.append((argument.name, value)) }
+            if let value = try value(of: argument, call) {
+                members.append((argument.name, value))
+            }
+
             for field in fields {
                 guard let text = call.values[flagName(field.name)] else { continue }
                 members.append((field.name, field.schema.value(of: text)))
             }
-            if let lifetime = call.values["for"] { members.append(("for", .string(lifetime))) }
+
+            if let lifetime = call.values["for"] {
+                members.append(("for", .string(lifetime)))
+            }
+
             let body = JSONValue.object(members).json
             // A mistake is told even if no simulation runs.
             let injection = try Injection(body: body)
             if kind == "restart", !injection.fault.isMomentary, !call.isJSON {
                 return try awaitRestart(call.ask("POST", "/sim/v1/faults", body), call)
             }
-            if kind == "upgrade", !call.isJSON { return try follow(call.ask("POST", "/sim/v1/faults", body), call) }
+            if kind == "upgrade", !call.isJSON {
+                return try follow(call.ask("POST", "/sim/v1/faults", body), call)
+            }
+
             try call.report("POST", "/sim/v1/faults", body: body) { [fault($0)] }
         }
     }
@@ -214,6 +316,7 @@ extension Subcommand {
     /// Waits until restarted agents run again, as `systemctl restart` does. With a paused clock, they never would.
     private static func awaitRestart(_ response: HTTPAnswer, _ call: CommandCall) throws {
         guard let restart = JSONValue.reading(response.body) else { return }
+
         Terminal.print(fault(restart))
         let get = { JSONValue.reading(try call.ask("GET", "/sim/v1/" + $0).body) ?? .null }
         while try get("faults").elements.contains(where: { $0.text("id") == restart.text("id") }) {
@@ -227,26 +330,46 @@ extension Subcommand {
     /// Prints the advice and the steps of an upgrade until it is over. With a paused clock, it would never be.
     private static func follow(_ answer: HTTPAnswer, _ call: CommandCall) throws {
         guard var upgrade = JSONValue.reading(answer.body) else { return }
-        let id = upgrade.text("id"), get = { JSONValue.reading(try call.ask("GET", "/sim/v1/" + $0).body) ?? .null }
+
+        let id = upgrade.text("id")
+        let get = { JSONValue.reading(try call.ask("GET", "/sim/v1/" + $0).body) ?? .null }
         Terminal.print(fault(.object(upgrade.members.filter { $0.name != "waits_for" })))
-        var (notes, obstacle) = (0, "")
+        var notes = 0
+        var obstacle = ""
+
         while true {
-            for note in upgrade.list("notes").dropFirst(notes) { Terminal.print("! " + note.text) }
-            if let new = upgrade["waits_for"]?.text, new != obstacle { Terminal.print("Waiting for " + new) }
-            (notes, obstacle) = (upgrade.list("notes").count, upgrade.text("waits_for"))
+            for note in upgrade.list("notes").dropFirst(notes) {
+                Terminal.print("! " + note.text)
+            }
+
+            if let new = upgrade["waits_for"]?.text, new != obstacle {
+                Terminal.print("Waiting for " + new)
+            }
+
+            notes = upgrade.list("notes").count
+            obstacle = upgrade.text("waits_for")
+
             if try get("clock").text("mode") == "paused" {
                 return Terminal.print(
-                    "The clock is paused: `sim advance` moves the upgrade on, and `sim faults` shows it")
+                    "The clock is paused: `sim advance` moves the upgrade on, and `sim faults` shows it"
+                )
             }
+
             usleep(100_000)
-            guard let next = try get("faults").elements.first(where: { $0.text("id") == id }) else { break }
+            guard let next = try get("faults").elements.first(where: { $0.text("id") == id }) else {
+                break
+            }
+
             upgrade = next
         }
-        let chosen = Set(upgrade.list("agents").map(\.text)), release = upgrade.text("to")
+
+        let chosen = Set(upgrade.list("agents").map(\.text))
+        let release = upgrade.text("to")
         let rest = try get("cluster").list("agents").filter {
             chosen.contains($0.text("name")) && $0.text("consul_version") != release
         }
         guard let first = rest.first?.text("name") else { return Terminal.print("\(id) is over") }
+
         let others = rest.count > 1 ? " and \(rest.count - 1) more" : ""
         throw CommandError("\(id) was stopped before \(first)\(others) had \(release)")
     }
@@ -265,12 +388,26 @@ extension Subcommand {
     }
 
     /// Returns the arguments for the usage line, and the text below it.
-    private static func usage(_ name: String, _ summary: String, _ argument: Schema.Member) -> (String, String) {
+    private static func usage(
+        _ name: String,
+        _ summary: String,
+        _ argument: Schema.Member
+    ) -> (String, String) {
         let isGroup = if case .list = argument.schema { true } else { false }
-        guard argument.isRequired || isGroup else { return ("[SELECTOR]", "\(summary). SELECTOR: \(argument.summary)") }
-        if argument.name == "service" { return ("SERVICE COUNT", "\(summary), until there are COUNT.") }
-        if name == "upgrade" { return ("SELECTOR -to RELEASE", CommandHelp(of: "faults of releases").details) }
-        if name == "restart" { return ("SELECTOR", CommandHelp(of: "faults that restart").details) }
+        guard argument.isRequired || isGroup else {
+            return ("[SELECTOR]", "\(summary). SELECTOR: \(argument.summary)")
+        }
+
+        if argument.name == "service" {
+            return ("SERVICE COUNT", "\(summary), until there are COUNT.")
+        }
+        if name == "upgrade" {
+            return ("SELECTOR -to RELEASE", CommandHelp(of: "faults of releases").details)
+        }
+        if name == "restart" {
+            return ("SELECTOR", CommandHelp(of: "faults that restart").details)
+        }
+
         let targets = isGroup ? "between groups" : name == "deploy" ? "of instances" : "of agents"
         let help = CommandHelp(of: "faults " + targets)
         let details = help.details.replacing("{summary}", with: summary).replacing("{name}", with: name)
@@ -281,8 +418,12 @@ extension Subcommand {
     private static let mostNames = 20
 
     static func fault(_ value: JSONValue) -> String {
-        if value.text("kind") == "scale" { return "\(value.text("service")): \(value.text("count")) instances" }
-        let names = value.list("agents").map(\.text), others = names.count - mostNames
+        if value.text("kind") == "scale" {
+            return "\(value.text("service")): \(value.text("count")) instances"
+        }
+
+        let names = value.list("agents").map(\.text)
+        let others = names.count - mostNames
         let agents = names.prefix(mostNames).joined(separator: ", ") + (others > 0 ? " and \(others) more" : "")
         let until = value["until"].map { " until \($0.text)" } ?? ""
         let name = "\(value.text("id")) \(value.text("kind"))"
@@ -302,19 +443,30 @@ extension CommandCall {
     /// break somebody else's.
     private static let onlySimulation = Result { () throws(CommandError) -> String in
         let found = RunningSimulation.addresses()
-        if found.count == 1 { return found[0] }
+        if found.count == 1 {
+            return found[0]
+        }
+
         guard !found.isEmpty else {
             throw CommandError(
                 """
                 No simulation is running at the ports 8400 to 8409.
                 Start one with `fake-consul agent -dev`, or set CONSUL_SIM_ADDR to the address that the agent printed.
-                """)
+                """
+            )
         }
+
         let rows = found.map(RunningSimulation.init).map { simulation in
-            let (first, rest) = (simulation.agents.prefix(5), simulation.agents.dropFirst(5))
+            let first = simulation.agents.prefix(5)
+            let rest = simulation.agents.dropFirst(5)
             let names = first.joined(separator: ", ") + (rest.isEmpty ? "" : " and \(rest.count) more")
-            return [simulation.address, simulation.http, names.isEmpty ? "(busy, or needs its token)" : names]
+            return [
+                simulation.address,
+                simulation.http,
+                names.isEmpty ? "(busy, or needs its token)" : names,
+            ]
         }
+
         let table = Terminal.table([["Address", "HTTP", "Agents"]] + rows).joined(separator: "\n")
         throw CommandError(
             """
@@ -323,7 +475,8 @@ extension CommandCall {
             \(table)
 
             Choose one: pass its address with -sim-addr, or set CONSUL_SIM_ADDR.
-            """)
+            """
+        )
     }
 
     /// Sends a request to the simulation.
@@ -343,24 +496,39 @@ extension CommandCall {
                 """
                 No simulation answers at \(address): \(error)
                 Set CONSUL_SIM_ADDR to the address that `fake-consul agent` printed at start.
-                """)
+                """
+            )
         }
-        if answer.status == 200 { return answer }
+
+        if answer.status == 200 {
+            return answer
+        }
+
         // Consul's own message for an unknown path.
         if answer.status == 404, answer.text.contains("not a recognized HTTP API endpoint") {
             throw CommandError(
                 "\(address) is an agent, not the simulation. Set CONSUL_SIM_ADDR to the address that "
-                    + "`fake-consul agent` printed at start.")
+                    + "`fake-consul agent` printed at start."
+            )
         }
+
         throw CommandError("Simulation at \(address): \(answer.text)")
     }
 
     /// Sends a request and prints the answer: as JSON, or as the lines that the closure makes of it.
-    func report(_ method: String, _ target: String, body: [UInt8] = [], _ lines: (JSONValue) -> [String]) throws {
+    func report(
+        _ method: String,
+        _ target: String,
+        body: [UInt8] = [],
+        _ lines: (JSONValue) -> [String]
+    ) throws {
         let answer = try ask(method, target, body)
         guard !isJSON, let value = JSONValue.reading(answer.body) else {
             return Terminal.print(answer.text.hasSuffix("\n") ? String(answer.text.dropLast()) : answer.text)
         }
-        for line in lines(value) { Terminal.print(line) }
+
+        for line in lines(value) {
+            Terminal.print(line)
+        }
     }
 }

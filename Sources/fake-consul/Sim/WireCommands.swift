@@ -4,12 +4,17 @@ import FakeConsul
 
 extension Subcommand {
     static let wireCommands: [Subcommand] = [
-        sim("wire", action: wire), sim("fail", action: fail), sim("journal", action: journal),
+        sim("wire", action: wire),
+        sim("fail", action: fail),
+        sim("journal", action: journal),
     ]
 
     private static func wire(_ call: CommandCall) throws {
         let words = call.arguments
-        if call.isOn("also-waiting"), words.first != "add" { throw CommandError("-also-waiting needs `add RULE`") }
+        if call.isOn("also-waiting"), words.first != "add" {
+            throw CommandError("-also-waiting needs `add RULE`")
+        }
+
         switch (words.first, words.count) {
         case (nil, _):
             try call.report("GET", "/sim/v1/wire") { answer in
@@ -22,9 +27,12 @@ extension Subcommand {
                 body = JSONValue.object(members).json
             }
             try call.report("POST", "/sim/v1/wire", body: body) { [rule($0)] }
-        case ("remove", 2): try call.report("DELETE", "/sim/v1/wire/" + words[1].escaped) { ["Removed: \(rule($0))"] }
-        case ("clear", 1): try call.report("DELETE", "/sim/v1/wire") { $0.elements.map { "Removed: \(rule($0))" } }
-        default: throw CommandError("Expected `add RULE`, `remove ID`, `clear` or no arguments")
+        case ("remove", 2):
+            try call.report("DELETE", "/sim/v1/wire/" + words[1].escaped) { ["Removed: \(rule($0))"] }
+        case ("clear", 1):
+            try call.report("DELETE", "/sim/v1/wire") { $0.elements.map { "Removed: \(rule($0))" } }
+        default:
+            throw CommandError("Expected `add RULE`, `remove ID`, `clear` or no arguments")
         }
     }
 
@@ -35,20 +43,29 @@ extension Subcommand {
     private static func fail(_ call: CommandCall) throws {
         let words = call.arguments
         switch (words.first, words.count) {
-        case (nil, _): try call.report("GET", "/sim/v1/failures") { $0.elements.map(failure) }
-        case ("end", 2): try call.report("DELETE", "/sim/v1/failures/" + words[1].escaped) { ["Ended: \(failure($0))"] }
-        case ("clear", 1): try call.report("DELETE", "/sim/v1/failures") { $0.elements.map { "Ended: \(failure($0))" } }
+        case (nil, _):
+            try call.report("GET", "/sim/v1/failures") { $0.elements.map(failure) }
+        case ("end", 2):
+            try call.report("DELETE", "/sim/v1/failures/" + words[1].escaped) { ["Ended: \(failure($0))"] }
+        case ("clear", 1):
+            try call.report("DELETE", "/sim/v1/failures") { $0.elements.map { "Ended: \(failure($0))" } }
         case (let name?, 1):
             let body = JSONValue.object([("name", .string(name))])
             try call.report("POST", "/sim/v1/failures", body: body.json) { ["Started: \(failure($0))"] }
-        default: throw CommandError("Expected the name of a failure, `end NAME`, `clear` or no arguments")
+        default:
+            throw CommandError("Expected the name of a failure, `end NAME`, `clear` or no arguments")
         }
     }
 
-    private static func failure(_ value: JSONValue) -> String { "\(value.text("name")): \(value.text("summary"))" }
+    private static func failure(_ value: JSONValue) -> String {
+        "\(value.text("name")): \(value.text("summary"))"
+    }
 
     private static let filters = ["method", "path", "agent", "status", "rule", "limit"]
-    private static let expectations = ["at-least", "at-most", "exactly", "at-most-per-second", "no-index-older-than"]
+
+    private static let expectations = [
+        "at-least", "at-most", "exactly", "at-most-per-second", "no-index-older-than",
+    ]
 
     private static func journal(_ call: CommandCall) throws {
         if call.arguments == ["clear"] {
@@ -56,15 +73,20 @@ extension Subcommand {
                 ["Removed \(answer.text("forgotten")) requests"]
             }
         }
+
         try call.refuseArguments()
         let expected = expectations.filter { call.values[$0] != nil }
         guard let expectation = expected.first else { return try list(call) }
         guard expected.count == 1 else { throw CommandError("Pass only one expectation at a time") }
+
         let answer = try call.ask("POST", "/sim/v1/journal/verify", check(expectation, call))
         let verdict = JSONValue.reading(answer.body) ?? .null
         let lines = [verdict.text("reason")] + verdict.list("breaking").map(entry)
         Terminal.print(call.isJSON ? answer.text : lines.joined(separator: "\n"))
-        if verdict["holds"] != .bool(true) { throw CommandError("The requests do not meet the expectation") }
+
+        if verdict["holds"] != .bool(true) {
+            throw CommandError("The requests do not meet the expectation")
+        }
     }
 
     private static func list(_ call: CommandCall) throws {
@@ -72,10 +94,14 @@ extension Subcommand {
             call.values[filter].map { "\(filter)=\(PercentEncoding.encodeQueryPart($0))" }
         }
         let filter = query.isEmpty ? "" : "?" + query.joined(separator: "&")
+
         if call.isOn("summary") {
-            if call.values["limit"] != nil { throw CommandError("-limit: cannot be combined with -summary") }
+            if call.values["limit"] != nil {
+                throw CommandError("-limit: cannot be combined with -summary")
+            }
             return try summarize(call, filter)
         }
+
         try call.report("GET", "/sim/v1/journal" + filter) { $0.elements.map(entry) }
     }
 
@@ -89,12 +115,21 @@ extension Subcommand {
                         let range =
                             Set(pauses).count > 1 ? "\(pauses[0]) to \(pauses[1]), mostly \(pauses[2])" : pauses.first
                         return [
-                            group.text("client"), "\(group.text("method")) \(group.text("path"))", group.text("status"),
-                            group.text("count"), group["per_minute"]?.text ?? "", range ?? "",
+                            group.text("client"),
+                            "\(group.text("method")) \(group.text("path"))",
+                            group.text("status"),
+                            group.text("count"),
+                            group["per_minute"]?.text ?? "",
+                            range ?? "",
                         ]
-                    })
+                    }
+            )
         }
-        if call.isJSON { return }
+
+        if call.isJSON {
+            return
+        }
+
         let instances = JSONValue.reading(try call.ask("GET", "/sim/v1/instances").body)?.elements ?? []
         for instance in instances where !instance.text("note").isEmpty {
             Terminal.print("\(instance.text("name")): \(instance.text("note"))")
@@ -107,6 +142,7 @@ extension Subcommand {
                 (name: filter, value: filter == "status" ? Schema.integer.value(of: text) : .string(text))
             }
         }
+
         let name = flag.map { $0 == "-" ? "_" : String($0) }.joined()
         let value = Schema.integer.value(of: call.values[flag] ?? "")
         return JSONValue.object([("match", .object(conditions)), (name, value)]).json

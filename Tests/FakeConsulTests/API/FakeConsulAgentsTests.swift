@@ -5,7 +5,8 @@ import TestSupport
 import Testing
 
 /// Clusters of several agents, as a user's test would use them.
-@Suite(.live) struct FakeConsulAgentsTests {
+@Suite(.live)
+struct FakeConsulAgentsTests {
     @Test func loneAgent_isCalledAsItsNode() async throws {
         let consul = try await FakeConsul.start()
         let agent = try require(consul.agents.first)
@@ -19,13 +20,16 @@ import Testing
         await expectEqual(consul.leader, "node1")
         expectEqual(consul.first.name, "node1")
         expectEqual(consul.agent("node1").url, consul.url)
+
         await consul.stop()
         await expectNil(consul.leader)
     }
 
     @Test func everyAgent_hasANameAndAnAddress() async throws {
         let consul = try await FakeConsul.start(
-            datacenters: ["west": .init(servers: 1, clients: 2), "east": 1], configuration: #"node_meta { a = "b" }"#)
+            datacenters: ["west": .init(servers: 1, clients: 2), "east": 1],
+            configuration: #"node_meta { a = "b" }"#
+        )
         expectEqual(consul.agents.map(\.name), ["s1", "c1", "c2", "s1.east"])
         expectEqual(consul.agents.map(\.node), ["s1", "c1", "c2", "s1"])
         expectEqual(consul.agents.map(\.datacenter), ["west", "west", "west", "east"])
@@ -36,6 +40,7 @@ import Testing
         await expectEqual(consul.leader, "s1")
         await expectEqual(consul.leader(of: "east"), "s1.east")
         await expectNil(consul.leader(of: "north"))
+
         await consul.stop()
     }
 
@@ -44,10 +49,12 @@ import Testing
         expectNotEqual(consul.agent("c50").address, "")
         expect(consul.agent("c51").address.isEmpty)
         await expect(consul.agent("c51").kv.put("k", "v"))
+
         let agent = try await consul.listen(at: "c51")
         expectEqual(consul.url(of: "c51"), agent.url)
         expect(agent.dnsAddress != nil)
         try await expectEqual(consul.listen(at: "c51").url, agent.url)
+
         await consul.stop()
     }
 
@@ -58,12 +65,18 @@ import Testing
                 acl { enabled = true
                 default_policy = "deny"
                 tokens { initial_management = "\(secret)" } }
-                """)
+                """
+        )
+
         let bearer = consul.first.bearing(secret)
         await expectEqual(consul.kv.put("k", "v"), false)
         await expect(bearer.kv.put("k", "v"))
         await expectEqual(bearer.kv.get("k")?.text, "v")
-        await expectEqual(bearer.send("GET", "/v1/kv/k", headers: [("X-Consul-Token", "none")]).text, "ACL not found")
+        await expectEqual(
+            bearer.send("GET", "/v1/kv/k", headers: [("X-Consul-Token", "none")]).text,
+            "ACL not found"
+        )
+
         await consul.stop()
     }
 
@@ -75,15 +88,19 @@ import Testing
         await expectEqual(consul.kv.get("k")?.text, "one")
         await expectEqual(other.kv.get("k")?.text, "two")
         await expectEqual(consul.send("GET", "/v1/kv/k?raw", to: "s1.dc2").text, "two")
+
         try await other.register(.init("web"))
         try await other.setCheck("service:web", .critical, output: "down")
         await expect(other.send("GET", "/v1/health/service/web").text, contains: "down")
         await expectEqual(consul.send("GET", "/v1/agent/services").text, "{}")
+
         try await other.deregister(service: "web")
         await expectEqual(other.send("GET", "/v1/agent/services").text, "{}")
+
         await #expect(throws: FakeConsul.Refusal.self) { try await other.deregister(service: "web") }
         await consul.reset()
         await expectNil(other.kv.get("k"))
+
         await consul.stop()
     }
 
@@ -93,14 +110,19 @@ import Testing
             let leader = try require(await consul.leader)
             expect(consul.agents.contains { $0.name == leader && $0.isServer })
             await expect(consul.agent("c1").kv.put("k", "v"))
+
             await consul.advance(by: .seconds(1))
             for name in ["s1", "s2", "s3", "c1", "c2"] {
                 await expectEqual(consul.agent(name).kv.get("k")?.text, "v")
                 let nodes = await consul.send("GET", "/v1/catalog/nodes", to: name).text
-                for node in ["s1", "s2", "s3", "c1", "c2"] { expect(nodes, contains: "\"Node\": \"\(node)\"") }
+                for node in ["s1", "s2", "s3", "c1", "c2"] {
+                    expect(nodes, contains: "\"Node\": \"\(node)\"")
+                }
             }
+
             let stale = await consul.send("GET", "/v1/kv/k?stale&raw", to: "s2")
             expectEqual(stale.text, "v")
+
             await consul.stop()
         }
     }
@@ -113,8 +135,10 @@ import Testing
             port += 1
             consul = try? await FakeConsul.start(clients: 1, port: port)
         }
+
         let cluster = try require(consul)
         expectEqual(cluster.agents.map(\.address), ["127.0.0.1:\(port)", "127.0.0.1:\(port + 1000)"])
+
         await cluster.stop()
     }
 
@@ -123,22 +147,37 @@ import Testing
             do {
                 await (try FakeConsul.start(servers: servers, clients: clients, configuration: text)).stop()
                 return nil
-            } catch { return error.description }
+            } catch {
+                return error.description
+            }
         }
-        await expectEqual(refusal(0, nil), #"simulation: datacenter "dc1" must have at least 1 server, not 0"#)
+
+        await expectEqual(
+            refusal(0, nil),
+            #"simulation: datacenter "dc1" must have at least 1 server, not 0"#
+        )
         await expectEqual(refusal(3, 19_998), "simulation: must have at most 20000 agents")
         await expectEqual(
-            refusal(3, nil, #"simulation { datacenters { a = 1 } }"#)?.contains("cannot be combined"), true)
+            refusal(3, nil, #"simulation { datacenters { a = 1 } }"#)?.contains("cannot be combined"),
+            true
+        )
     }
 
     @Test func startedCold_itHasNoLeaderYet_andPaused_itsClockStands() async throws {
         let consul = try await FakeConsul.start(
-            clients: 1, configuration: "simulation { paused = true }", seed: 1, startsCold: true)
+            clients: 1,
+            configuration: "simulation { paused = true }",
+            seed: 1,
+            startsCold: true
+        )
         await expectNil(consul.leader)
+
         let before = await consul.now
         await expectEqual(consul.now, before)
+
         await consul.advance(by: .seconds(30))
         await expectEqual(consul.leader, "s1")
+
         await consul.stop()
     }
 
@@ -152,6 +191,7 @@ import Testing
                 await expect(agent.send("GET", "/v1/agent/services").text, contains: "web")
                 try await agent.deregister(service: "web")
             }
+
             expectLessThan(consul.clock.now, before + .seconds(1))
         }
     }

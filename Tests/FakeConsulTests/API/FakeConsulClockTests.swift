@@ -6,16 +6,21 @@ import Testing
 @testable import FakeConsul
 
 /// Clients that sleep in virtual time.
-@Suite(.live) struct FakeConsulClockTests {
+@Suite(.live)
+struct FakeConsulClockTests {
     private actor Diary {
         private(set) var entries: [String] = []
 
-        func note(_ entry: String) { entries.append(entry) }
+        func note(_ entry: String) {
+            entries.append(entry)
+        }
     }
 
     @Test func sleepers_wakeInTheOrderOfTheirDeadlines_eachAtItsTime() async throws {
         try await withFakeConsul(seed: 1, paused: true) { consul in
-            let (clock, start, diary) = (consul.clock, consul.clock.now, Diary())
+            let clock = consul.clock
+            let start = consul.clock.now
+            let diary = Diary()
             async let all: Void = withThrowingTaskGroup(of: Void.self) { group in
                 for seconds in [30, 10, 20] {
                     group.addTask {
@@ -23,13 +28,17 @@ import Testing
                         await diary.note("\(seconds) at \(start.duration(to: clock.now))")
                     }
                 }
+
                 try await group.waitForAll()
             }
+
             try await consul.wait(for: .sleepers(3), within: .seconds(60))
             expectEqual(clock.now, start)
+
             await consul.advance(by: .seconds(25))
             await expectEqual(diary.entries, ["10 at 10.0 seconds", "20 at 20.0 seconds"])
             expectEqual(clock.now, start + .seconds(25))
+
             await consul.advance(by: .seconds(5))
             try await all
             await expectEqual(diary.entries.last, "30 at 30.0 seconds")
@@ -38,14 +47,19 @@ import Testing
 
     @Test func jump_ends_whenAClientNeverWaits() async throws {
         try await withFakeConsul(seed: 1, paused: true) { consul in
-            let (clock, start) = (consul.clock, consul.clock.now)
+            let clock = consul.clock
+            let start = consul.clock.now
             let client = Task {
                 try await clock.sleep(for: .seconds(5))
-                while true { try await clock.sleep(until: start) }
+                while true {
+                    try await clock.sleep(until: start)
+                }
             }
+
             try await consul.wait(for: .sleepers(1), within: .seconds(60))
             await consul.advance(by: .seconds(10))
             expectEqual(clock.now, start + .seconds(10))
+
             client.cancel()
             await #expect(throws: CancellationError.self) { try await client.value }
         }
@@ -55,17 +69,20 @@ import Testing
         try await withFakeConsul(servers: 3, seed: 1, paused: true) { consul in
             let session = try await session(in: consul)
             await expect(consul.send("PUT", "/v1/kv/lock?acquire=" + session).text, hasPrefix: "true")
+
             let client = Task {
                 while true {
                     try await consul.clock.sleep(for: .seconds(5))
                     await consul.send("PUT", "/v1/session/renew/" + session)
                 }
             }
+
             try await consul.wait(for: .sleepers(1), within: .seconds(60))
             let before = consul.clock.now
             await consul.advance(by: .seconds(300))
             expectAtLeast(consul.clock.now, before + .seconds(300))
             await expectEqual(consul.kv.get("lock")?.session, session)
+
             client.cancel()
             await #expect(throws: CancellationError.self) { try await client.value }
             await consul.advance(by: .seconds(30))
@@ -82,10 +99,13 @@ import Testing
         try await withFakeConsul(paused: true) { consul in
             for waits in [true, false] {
                 let sleeper = Task { try await consul.clock.sleep(for: .seconds(5)) }
-                if waits { try await consul.wait(for: .sleepers(1), within: .seconds(60)) }
+                if waits {
+                    try await consul.wait(for: .sleepers(1), within: .seconds(60))
+                }
                 sleeper.cancel()
                 await #expect(throws: CancellationError.self) { try await sleeper.value }
             }
+
             await #expect(throws: FakeConsul.WaitError.self) {
                 try await consul.wait(for: .sleepers(1), within: .milliseconds(50))
             }
@@ -99,7 +119,11 @@ import Testing
             let clock = try require(consul?.clock)
             let sleeper = Task { try await clock.sleep(for: .seconds(5)) }
             try await consul?.wait(for: .sleepers(1), within: .seconds(60))
-            if !isDropped { await consul?.stop() }
+
+            if !isDropped {
+                await consul?.stop()
+            }
+
             consul = nil
             await #expect(throws: CancellationError.self) { try await sleeper.value }
             await #expect(throws: CancellationError.self) { try await clock.sleep(for: .seconds(1)) }
@@ -120,13 +144,25 @@ import Testing
     }
 
     /// No time of the machine's gets into a run that is paused from its first moment.
-    @Test(arguments: [1, 3]) func sameSeedAndCalls_giveTheSameTrace(servers: Int) async throws {
+    @Test(arguments: [1, 3])
+    func sameSeedAndCalls_giveTheSameTrace(servers: Int) async throws {
         func play() async throws -> String {
-            try await withFakeConsul(servers: servers, clients: servers / 2, seed: 42, paused: true) { consul in
-                for number in 0..<10 { await consul.kv.put("key-\(number % 3)", String(number)) }
+            try await withFakeConsul(
+                servers: servers,
+                clients: servers / 2,
+                seed: 42,
+                paused: true
+            ) { consul in
+                for number in 0..<10 {
+                    await consul.kv.put("key-\(number % 3)", String(number))
+                }
+
                 try await consul.register(.init("web"))
                 let crash = try await consul.inject(.crash(.leader))
-                if servers == 1 { await crash.undo() }
+                if servers == 1 {
+                    await crash.undo()
+                }
+
                 try await consul.wait(for: .leader, within: .seconds(30))
                 await consul.advance(by: .seconds(20))
                 await consul.healAll()
@@ -136,7 +172,10 @@ import Testing
                 return await consul.trace.hash
             }
         }
+
         let hash = try await play()
-        for _ in 0..<4 { try await expectEqual(play(), hash) }
+        for _ in 0..<4 {
+            try await expectEqual(play(), hash)
+        }
     }
 }

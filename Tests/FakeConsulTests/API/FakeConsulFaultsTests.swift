@@ -6,7 +6,8 @@ import Testing
 @testable import FakeConsul
 
 /// The control surface from Swift, and over a socket.
-@Suite(.live) struct FakeConsulFaultsTests {
+@Suite(.live)
+struct FakeConsulFaultsTests {
     private struct Stop: Error {}
 
     @Test func fault_isInjectedAndUndone() async throws {
@@ -16,12 +17,15 @@ import Testing
         await expectEqual(consul.cluster.agents.map(\.process), [.dead])
         await expectEqual(consul.faults.map(\.id), [crash.id])
         await expectEqual(crash.state.agents.count, 1)
+
         await crash.undo()
         await expectEqual(consul.cluster.agents.map(\.process), [.running])
         await expectEqual(consul.undo(crash.id), false)
+
         try await consul.inject(.crash(.all), for: .seconds(30))
         await consul.advance(by: .seconds(30))
         await expect(consul.faults.isEmpty)
+
         await consul.stop()
     }
 
@@ -34,17 +38,22 @@ import Testing
             }
         }
         await expectEqual(consul.cluster.agents.map(\.process), [.running])
+
         let count = try await consul.withFault(.fillDisk(.servers)) { await consul.faults.count }
         expectEqual(count, 1)
         await expect(consul.faults.isEmpty)
+
         await consul.stop()
     }
 
     @Test func refusals_areThrown_andNothingChanges() async throws {
         let consul = try await FakeConsul.start(seed: 1)
         await #expect(throws: FaultRefusal.self) { try await consul.inject(.crash("s9")) }
-        await #expect(throws: FaultRefusal.self) { try await consul.inject(.lag(.leader, by: .entries(0))) }
+        await #expect(throws: FaultRefusal.self) {
+            try await consul.inject(.lag(.leader, by: .entries(0)))
+        }
         await expect(consul.faults.isEmpty)
+
         await consul.healAll()
         await consul.stop()
         await #expect(throws: FaultRefusal.self) { try await consul.inject(.crash(.leader)) }
@@ -58,8 +67,10 @@ import Testing
         expectGreaterThan(after, before)
         expectEqual(now, after)
         await expectEqual(consul.trace.hash.count, 16)
+
         await consul.resume()
         try await expectGreaterThan(consul.advanceToNextEvent(), after)
+
         await consul.stop()
     }
 
@@ -68,25 +79,36 @@ import Testing
     @Test func orders_areAnsweredOnceTheyAreDone() async throws {
         let consul = try await FakeConsul.start(seed: 1)
         let client = try AgentClient(address: consul.simAddress)
-        try expectEqual(client.send("PUT", "/sim/v1/clock", Array(#"{"mode":"paused"}"#.utf8)).status, 200)
+        try expectEqual(
+            client.send("PUT", "/sim/v1/clock", Array(#"{"mode":"paused"}"#.utf8)).status,
+            200
+        )
+
         let before = await consul.now
         let answer = try client.send("POST", "/sim/v1/clock/advance", Array(#"{"by":"1h"}"#.utf8))
         expectEqual(answer.status, 200)
+
         let after = await consul.now
         expectEqual(after - before, .seconds(3600))
-        expectEqual(JSONValue.reading(answer.body)?["now"]?.text, Timestamp.rfc3339(nanoseconds: after.nanoseconds))
+        expectEqual(
+            JSONValue.reading(answer.body)?["now"]?.text,
+            Timestamp.rfc3339(nanoseconds: after.nanoseconds)
+        )
+
         await consul.stop()
     }
 
     @Test func reset_isAnswered_andForgetsFaultsAndState() async throws {
         let consul = try await FakeConsul.start(seed: 1)
         await expect(consul.kv.put("a", "1"))
+
         try await consul.inject(.fillDisk(.leader))
         let client = try AgentClient(address: consul.simAddress)
         try expectEqual(client.send("POST", "/sim/v1/reset").status, 200)
         await expectNil(consul.kv.get("a"))
         await expect(consul.faults.isEmpty)
         await expectEqual(consul.send("POST", "/sim/v1/reset").status, 404)
+
         await consul.stop()
     }
 
@@ -97,10 +119,12 @@ import Testing
         let answer = try client.send("POST", "/sim/v1/faults", body)
         expectEqual(answer.status, 200)
         expect(answer.text, contains: #""id": "f1""#)
+
         let agent = try AgentClient(address: consul.address)
         #expect(throws: IOError.self) { try agent.send("GET", "/v1/status/leader") }
         try expectEqual(client.send("DELETE", "/sim/v1/faults").status, 200)
         try expectEqual(agent.send("GET", "/v1/status/leader").status, 200)
+
         await consul.stop()
     }
 

@@ -11,9 +11,14 @@ import FoundationNetworking
 #endif
 
 /// Clients that live in real time, while the clock jumps.
-@Suite(.live) struct FakeConsulHeartbeatsTests {
+@Suite(.live)
+struct FakeConsulHeartbeatsTests {
     /// Creates a session with a TTL of 10 seconds that holds a lock.
-    private func lock(_ key: String, for name: String, at agent: FakeConsul.Agent) async throws -> String {
+    private func lock(
+        _ key: String,
+        for name: String,
+        at agent: FakeConsul.Agent
+    ) async throws -> String {
         let body = Array(#"{"Name": "\#(name)", "TTL": "10s", "LockDelay": "0s"}"#.utf8)
         let answer = await agent.send("PUT", "/v1/session/create", body: body)
         let session = try require(JSONValue.reading(answer.body)?["ID"]?.text)
@@ -25,20 +30,26 @@ import FoundationNetworking
         await expectEqual(agent.send("PUT", "/v1/session/renew/" + session).status, 200)
     }
 
-    @Test(arguments: [1, 3]) func lockOfAHealthyClient_outlivesAJump_thatOfADeadOneDoesNot(servers: Int) async throws {
+    @Test(arguments: [1, 3])
+    func lockOfAHealthyClient_outlivesAJump_thatOfADeadOneDoesNot(servers: Int) async throws {
         try await withFakeConsul(servers: servers, seed: 7, paused: true) { consul in
             let healthy = try await lock("healthy", for: "worker-1", at: consul.first)
             let dead = try await lock("dead", for: "worker-2", at: consul.first)
-            for session in [healthy, dead] { await renew(session, at: consul.first) }
+            for session in [healthy, dead] {
+                await renew(session, at: consul.first)
+            }
+
             await #expect(
                 throws: FaultRefusal(#"dead: no session and no TTL check is called "worker2"; did you mean worker-2?"#)
             ) { try await consul.advance(by: .seconds(60), heartbeats: .keep(except: ["worker2"])) }
             try await consul.advance(by: .seconds(60), heartbeats: .keep(except: ["worker-2"]))
             await expectEqual(consul.kv.get("healthy")?.session, healthy)
             await expectNil(consul.kv.get("dead")?.session)
+
             // The healthy client has its whole TTL left, and loses the lock without further heartbeats.
             await consul.advance(by: .seconds(15))
             await expectEqual(consul.kv.get("healthy")?.session, healthy)
+
             await consul.advance(by: .seconds(30))
             await expectNil(consul.kv.get("healthy")?.session)
         }
@@ -61,7 +72,11 @@ import FoundationNetworking
                 let body = #"{"Name": "\#(name)", "Check": {"TTL": "10s", "Status": "passing"}}"#
                 await consul.send("PUT", "/v1/agent/service/register", body: Array(body.utf8))
             }
-            for name in ["web", "db"] { try await consul.setCheck("service:" + name, .warning) }
+
+            for name in ["web", "db"] {
+                try await consul.setCheck("service:" + name, .warning)
+            }
+
             // The clock runs, and is moved all the same.
             try await consul.advance(by: .seconds(60), heartbeats: .keep(except: ["service:db"]))
             let checks = JSONValue.reading(await consul.send("GET", "/v1/agent/checks").body)
@@ -73,11 +88,13 @@ import FoundationNetworking
 
     @Test func heartbeats_needAnAgentThatAnswers() async throws {
         try await withFakeConsul(servers: 3, clients: 2, seed: 3, paused: true) { consul in
-            let (c1, c2) = (consul.agent("c1"), consul.agent("c2"))
+            let c1 = consul.agent("c1")
+            let c2 = consul.agent("c2")
             let session = try await lock("lock", for: "worker", at: c1)
             let other = try await lock("other", for: "worker", at: c2)
             await renew(session, at: c1)
             await renew(other, at: c2)
+
             // The servers need longer than the TTL to notice that an agent is gone, so only the heartbeats count.
             try await consul.inject(.pause("c1"))
             try await consul.advance(by: .seconds(25), heartbeats: .keep)
@@ -88,7 +105,9 @@ import FoundationNetworking
 
     // MARK: Over HTTP
 
-    private func sleepers(of consul: isolated FakeConsul) -> Int { consul.host?.sleepers.count ?? 0 }
+    private func sleepers(of consul: isolated FakeConsul) -> Int {
+        consul.host?.sleepers.count ?? 0
+    }
 
     /// Sleeps for ten seconds of virtual time.
     ///
@@ -107,7 +126,10 @@ import FoundationNetworking
             async let answer = sleep(in: consul)
             try await consul.wait(for: .sleepers(1), within: .seconds(60))
             await consul.advance(by: .seconds(30))
-            try await expectEqual(answer, Timestamp.rfc3339(nanoseconds: (start + .seconds(10)).nanoseconds))
+            try await expectEqual(
+                answer,
+                Timestamp.rfc3339(nanoseconds: (start + .seconds(10)).nanoseconds)
+            )
         }
     }
 
@@ -141,6 +163,7 @@ import FoundationNetworking
             try expectEqual(client.send("POST", "/sim/v1/clock/advance", body).status, 200)
             expectAtLeast(consul.clock.now, before + .seconds(60))
             await expectEqual(consul.kv.get("lock")?.session, session)
+
             let dead = try Heartbeats("keep", dead: ["worker"]).json(advancingBy: .seconds(60))
             try expectEqual(client.send("POST", "/sim/v1/clock/advance", dead).status, 200)
             await expectNil(consul.kv.get("lock")?.session)

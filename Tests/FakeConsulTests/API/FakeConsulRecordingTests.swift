@@ -7,7 +7,8 @@ import Testing
 @testable import FakeConsul
 
 /// Simulations inside a test that are recorded.
-@Suite(.live) struct FakeConsulRecordingTests {
+@Suite(.live)
+struct FakeConsulRecordingTests {
     @Test func callsFromSwift_replay() async throws {
         let file = FileManager.default.temporaryDirectory.appendingPathComponent("\(UUID()).simrec").path
         defer { try? FileManager.default.removeItem(atPath: file) }
@@ -25,23 +26,31 @@ import Testing
         let keys = RequestMatch(path: "/v1/kv/*")
         try await consul.wire.add(WireRule("cut", keys, .reset(), probability: Ratio(1, in: 2)))
         await expect(consul.wire.remove("gone"))
+
         try await consul.fail(.indexZero)
         await consul.journal.clear()
         await consul.resume(rate: 50)
-        for number in 0..<20 { await consul.kv.put("\(number)", "x") }
+
+        for number in 0..<20 {
+            await consul.kv.put("\(number)", "x")
+        }
+
         try await consul.inject(.slow(.followers, latency: .milliseconds(50)))
         await consul.pause()
-        let (hash, seen) = (await consul.trace.hash, await consul.journal.entries().count)
+        let hash = await consul.trace.hash
+        let seen = await consul.journal.entries().count
         await consul.stop()
 
         let replay = try Replay(Recording(path: file))
         while try replay.step() {}
         expectNil(replay.difference)
         expectEqual(replay.traceHash, hash)
+
         let world = replay.world
         expectEqual(world.cluster.faults.active.count, 1)
         expectEqual(world.failures.count, 1)
         expectEqual(world.journalReader.entries(.all).count, seen)
+
         let rules = world.wire.desk.entries.map(\.rule.id)
         expect(rules, contains: "cut")
         expect(!rules.contains("gone"))

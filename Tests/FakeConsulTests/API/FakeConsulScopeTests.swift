@@ -11,10 +11,13 @@ import FoundationNetworking
 #endif
 
 /// How a simulation ends: with the scope that it was started for, by `stop`, or when it is dropped.
-@Suite(.live) struct FakeConsulScopeTests {
+@Suite(.live)
+struct FakeConsulScopeTests {
     private struct Stop: Error {}
 
-    private struct Weak { weak var loop: EventLoop? }
+    private struct Weak {
+        weak var loop: EventLoop?
+    }
 
     @Test func scope_returnsWhatTheBodyReturns_andStopsTheSimulation() async throws {
         let (consul, value) = try await withFakeConsul(servers: 3, seed: 7) { consul in
@@ -36,19 +39,26 @@ import FoundationNetworking
             }
         }
         await expectEqual(consul?.send("GET", "/v1/kv/k").status, 0)
+
         await #expect(throws: FakeConsul.StartError.self) {
-            try await withFakeConsul(servers: 0) { _ in Issue.record("the body ran without a simulation") }
+            try await withFakeConsul(servers: 0) { _ in
+                Issue.record("the body ran without a simulation")
+            }
         }
     }
 
     /// The body may capture values that are not `Sendable`.
     @MainActor @Test func scope_worksOnTheMainActor() async throws {
-        final class Notes { var texts: [String] = [] }
+        final class Notes {
+            var texts: [String] = []
+        }
         let notes = Notes()
         try await withFakeConsul { consul in
             MainActor.assertIsolated()
             notes.texts.append(await consul.leader ?? "")
-            try await consul.withFault(.crash(.leader)) { notes.texts.append(await consul.leader ?? "none") }
+            try await consul.withFault(.crash(.leader)) {
+                notes.texts.append(await consul.leader ?? "none")
+            }
         }
         expectEqual(notes.texts, ["node1", "none"])
     }
@@ -61,25 +71,40 @@ import FoundationNetworking
                 let leader = try await leader(of: consul)
                 expectNil(leader)
             }
-            try await consul.wire.during(WireRule("", .all, .reset())) { try await expect(leader(of: consul) != nil) }
+
+            try await consul.wire.during(WireRule("", .all, .reset())) {
+                try await expect(leader(of: consul) != nil)
+            }
         }
+
         try await withFakeConsul { try await expectEqual(leader(of: $0), "node1") }
     }
 
-    private func leader(of consul: FakeConsul) async throws -> String? { await consul.leader }
+    private func leader(of consul: FakeConsul) async throws -> String? {
+        await consul.leader
+    }
 
     @Test func droppedSimulation_closesItsPorts_whileAClientIsBlocked() async throws {
         for _ in 0..<50 {
             var consul: FakeConsul? = try await FakeConsul.start()
             await consul?.kv.put("k", "v")
             let index = try require(await consul?.send("GET", "/v1/kv/k").header("X-Consul-Index"))
-            let url = try require(consul.flatMap { URL(string: $0.url + "/v1/kv/k?wait=5m&index=" + index) })
+            let url = try require(
+                consul.flatMap {
+                    URL(string: $0.url + "/v1/kv/k?wait=5m&index=" + index)
+                }
+            )
+
             let client = Task { _ = try await URLSession.shared.data(from: url) }
             try await consul?.wait(for: .blockedQueries(1), within: .seconds(60))
             let loop = Weak(loop: consul?.clock.loop)
             consul = nil
             await #expect(throws: URLError.self) { try await client.value }
-            while loop.loop != nil { await Task.yield() }
+
+            while loop.loop != nil {
+                await Task.yield()
+            }
+
             await #expect(throws: URLError.self) { try await URLSession.shared.data(from: url) }
         }
     }

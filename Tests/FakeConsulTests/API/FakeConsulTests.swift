@@ -10,7 +10,8 @@ import FoundationNetworking
 #endif
 
 /// The public actor, as a user's test would use it.
-@Suite(.live) struct FakeConsulTests {
+@Suite(.live)
+struct FakeConsulTests {
     @Test func directWrite_isSeenOverTheWire() async throws {
         let consul = try await FakeConsul.start(seed: 1)
         await expect(consul.kv.put("config/color", "blue"))
@@ -30,8 +31,10 @@ import FoundationNetworking
         expectEqual(pair.text, "x")
         expectEqual(pair.flags, 7)
         await expectEqual(consul.kv.list().map(\.key), ["a b"])
+
         await consul.kv.delete("a b")
         await expectNil(consul.kv.get("a b"))
+
         await consul.stop()
     }
 
@@ -41,8 +44,10 @@ import FoundationNetworking
         let before = await consul.now
         await consul.kv.put("k", "v")
         await expectEqual(consul.now, before)
+
         await consul.advance(by: .seconds(30))
         await expectEqual(consul.now, before + .seconds(30))
+
         await consul.stop()
     }
 
@@ -52,9 +57,14 @@ import FoundationNetworking
         await consul.pause()
         let index = try require(await consul.send("GET", "/v1/kv/k").header("X-Consul-Index"))
         async let answer = consul.send("GET", "/v1/kv/k?index=\(index)&wait=5m")
-        while await consul.blockedQueries == 0 { await Task.yield() }
+
+        while await consul.blockedQueries == 0 {
+            await Task.yield()
+        }
+
         await consul.advance(by: .seconds(320))
         await expectEqual(answer.status, 200)
+
         await consul.stop()
     }
 
@@ -64,6 +74,7 @@ import FoundationNetworking
         await consul.reset()
         await expectNil(consul.kv.get("k"))
         await expect(consul.kv.put("k", "w"))
+
         await consul.stop()
         await expectEqual(consul.send("GET", "/v1/kv/k").status, 0)
     }
@@ -75,6 +86,7 @@ import FoundationNetworking
             await consul.kv.put("n", String(number))
             worlds.append(consul)
         }
+
         expectEqual(Set(worlds.map(\.address)).count, 20)
         for (number, consul) in worlds.enumerated() {
             await expectEqual(consul.kv.get("n")?.text, String(number))
@@ -91,5 +103,7 @@ import FoundationNetworking
         await consul.stop()
     }
 
-    private func url(_ consul: FakeConsul, _ path: String) throws -> URL { try require(URL(string: consul.url + path)) }
+    private func url(_ consul: FakeConsul, _ path: String) throws -> URL {
+        try require(URL(string: consul.url + path))
+    }
 }

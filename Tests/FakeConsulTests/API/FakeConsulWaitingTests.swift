@@ -6,12 +6,15 @@ import Testing
 @testable import FakeConsul
 
 /// Waiting for a condition, with a running clock and with a paused one.
-@Suite(.live) struct FakeConsulWaitingTests {
+@Suite(.live)
+struct FakeConsulWaitingTests {
     private func message(_ wait: () async throws -> Void) async -> String? {
         do {
             try await wait()
             return nil
-        } catch { return "\(error)" }
+        } catch {
+            return "\(error)"
+        }
     }
 
     @Test func pausedClock_isMovedUntilThereIsALeader_andNoFurther() async throws {
@@ -25,6 +28,7 @@ import Testing
                 return before.duration(to: consul.clock.now)
             }
         }
+
         let duration = try await timeWithoutLeader()
         expectGreaterThan(duration, .seconds(5))
         expectLessThan(duration, .seconds(20))
@@ -33,14 +37,21 @@ import Testing
 
     @Test func missingLeader_isReported_withTheStateOfTheServers() async throws {
         try await withFakeConsul(servers: 3, seed: 7, paused: true) { consul in
-            for server in ["s1", "s2"] { try await consul.inject(.crash(.named(server))) }
+            for server in ["s1", "s2"] {
+                try await consul.inject(.crash(.named(server)))
+            }
+
             let before = consul.clock.now
             let message = await message { try await consul.wait(for: .leader) }
             expectAtLeast(consul.clock.now, before + .seconds(30))
+
             let text = try require(message)
             expect(text, hasPrefix: "no leader within 30s: s1 dead, s2 dead, s3 ", "\(text)")
             expect(text, contains: " in term ")
-            let other = await self.message { try await consul.wait(for: .leader(of: "dc9"), within: .seconds(1)) }
+
+            let other = await self.message {
+                try await consul.wait(for: .leader(of: "dc9"), within: .seconds(1))
+            }
             expectEqual(other, "no leader within 1s: no datacenter dc9")
         }
     }
@@ -61,6 +72,7 @@ import Testing
                 try await Task.sleep(for: .milliseconds(100))
                 try await consul.register(.init("web"))
             }
+
             try await consul.wait(for: .healthy("web"), within: .seconds(60))
             try await client.value
             try await consul.register(.init("web", id: "web-2", health: .critical))
@@ -71,7 +83,8 @@ import Testing
             await expectEqual(message(wait), text)
             await expectEqual(
                 message { try await consul.wait(for: .healthy("db"), within: .milliseconds(1)) },
-                "no healthy instance of db within 1ms: none is registered")
+                "no healthy instance of db within 1ms: none is registered"
+            )
         }
     }
 
@@ -82,11 +95,19 @@ import Testing
                 consul.clock.now >= before + .seconds(60)
             }
             expectLessThan(consul.clock.now, before + .seconds(90))
+
             try await consul.wait { true }
             let never = { try await consul.wait(until: "pigs fly", within: .milliseconds(20)) { false } }
             let message = try require(await message(never))
-            expect(message, hasPrefix: #""pigs fly" was still false after 20ms: node1 leader in term "#, "\(message)")
-            let failing = { try await consul.wait(within: .milliseconds(20)) { throw FaultRefusal("no") } }
+            expect(
+                message,
+                hasPrefix: #""pigs fly" was still false after 20ms: node1 leader in term "#,
+                "\(message)"
+            )
+
+            let failing = {
+                try await consul.wait(within: .milliseconds(20)) { throw FaultRefusal("no") }
+            }
             let start = "the condition was still false after 20ms: it threw no; node1 leader"
             await expectEqual(self.message(failing)?.hasPrefix(start), true)
         }
@@ -95,14 +116,20 @@ import Testing
     /// Without a leader, these requests need time, which nobody else lets pass.
     @Test func directCalls_andConditions_doNotHangOnAPausedClock() async throws {
         try await withFakeConsul(servers: 3, seed: 7, paused: true) { consul in
-            for server in ["s1", "s2"] { try await consul.inject(.crash(.named(server))) }
+            for server in ["s1", "s2"] {
+                try await consul.inject(.crash(.named(server)))
+            }
+
             await consul.advance(by: .seconds(20))
             let survivor = consul.agent("s3")
             let before = consul.clock.now
             await expectEqual(survivor.kv.put("k", "v"), false)
             expectAtLeast(consul.clock.now, before + .seconds(5))
+
             try await consul.wait(until: "the write succeeds", within: .seconds(60)) {
-                if consul.clock.now > before + .seconds(20) { await consul.healAll() }
+                if consul.clock.now > before + .seconds(20) {
+                    await consul.healAll()
+                }
                 return await survivor.send("PUT", "/v1/kv/k").status == 200
             }
         }
@@ -115,6 +142,7 @@ import Testing
             async let answer = consul.send("GET", "/v1/kv/k?index=1000000&wait=5m")
             try await consul.wait(for: .blockedQueries(1), within: .seconds(60))
             expectEqual(consul.clock.now, before)
+
             await consul.advance(by: .seconds(320))
             await expectEqual(answer.status, 200)
         }

@@ -7,30 +7,46 @@ import Testing
 @testable import FakeConsul
 
 /// The recorded runs of Consul's own commands, with the built command and an agent in this process.
-@Suite(.live) struct CommandContractTests {
-    @Test(arguments: ContractCase.all(in: ["cli", "operator"]).filter(\.hasCommands)) func commandsPrintWhatConsulsDo(
-        _ contract: ContractCase
-    ) async throws {
-        let ports = JSONValue.object([("ports", .object([("http", .number("0")), ("dns", .number("-1"))]))])
+@Suite(.live)
+struct CommandContractTests {
+    @Test(arguments: ContractCase.all(in: ["cli", "operator"]).filter(\.hasCommands))
+    func commandsPrintWhatConsulsDo(_ contract: ContractCase) async throws {
+        let ports = JSONValue.object([
+            ("ports", .object([("http", .number("0")), ("dns", .number("-1"))]))
+        ])
         let configuration = ContractRun.merge(try ContractRun.configuration(of: contract), ports)
         let folder = FileManager.default.temporaryDirectory.appendingPathComponent("\(UUID())")
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(at: folder) }
+
         // The recorded agent had just started. Here, the first command may be slow to start.
         let consul = try await FakeConsul.start(
-            configuration: configuration.canonical, consulVersion: ConsulRelease(contract.release), paused: true)
+            configuration: configuration.canonical,
+            consulVersion: ConsulRelease(contract.release),
+            paused: true
+        )
+
         let status = await consul.first.send("GET", "/v1/catalog/nodes")
         let start = status.headers.first { $0.name == "X-Consul-Index" }.flatMap { UInt64($0.value) } ?? 0
         var run = CommandRun(
-            address: consul.address, release: contract.release, folder: folder,
-            comparer: ContractComparer(startIndex: start, ports: ContractRun.ports, temporaryFolder: folder.path))
+            address: consul.address,
+            release: contract.release,
+            folder: folder,
+            comparer: ContractComparer(
+                startIndex: start,
+                ports: ContractRun.ports,
+                temporaryFolder: folder.path
+            )
+        )
+
         for (number, step) in contract.steps.enumerated() {
             do {
                 if step.kind == "cli" {
                     try await run.play(step)
                 } else {
                     let body = step.request["body"].map { Array($0.canonical.utf8) } ?? []
-                    let (method, path) = (step.request["method"]?.text ?? "GET", step.request["path"]?.text ?? "")
+                    let method = step.request["method"]?.text ?? "GET"
+                    let path = step.request["path"]?.text ?? ""
                     let status = step.expected?["status"]?.integer
                     await expectEqual(consul.first.send(method, path, body: body).status, status)
                 }
@@ -39,6 +55,7 @@ import Testing
                 Issue.record("step \(number + 1): consul \(arguments.joined(separator: " ")): \(error)")
             }
         }
+
         await consul.stop()
     }
 }
@@ -62,18 +79,25 @@ private struct CommandRun {
         for (name, text) in texts(of: step, "files") {
             try Data(text.utf8).write(to: folder.appendingPathComponent(name))
         }
+
         let agent = ["CONSUL_HTTP_ADDR": address, ConsulRelease.variable: release]
         let environment = agent.merging(texts(of: step, "env")) { $1 }
         let outcome = try await BuiltCommand.run(
-            (step.json["args"]?.elements ?? []).map { fill($0.text ?? "") }, environment: environment,
-            input: fill(step.json["stdin"]?.text ?? ""), in: folder)
+            (step.json["args"]?.elements ?? []).map { fill($0.text ?? "") },
+            environment: environment,
+            input: fill(step.json["stdin"]?.text ?? ""),
+            in: folder
+        )
+
         for (name, pattern) in texts(of: step, "save") {
             saved[name] = Self.match(String(pattern.drop { $0 != ":" }.dropFirst()), in: outcome.output)
         }
+
         let status = step.expected?["exit"]?.integer ?? 0
         guard outcome.status == status else {
             throw Mismatch("exit status: expected \(status), got \(outcome.status): \(outcome.errors)")
         }
+
         for (name, text) in [("stdout", outcome.output), ("stderr", outcome.errors)] {
             let want = step.expected?[name]?.elements.compactMap(\.text) ?? []
             try comparer.compare(text, to: want, named: name, step: step)

@@ -32,14 +32,17 @@ struct ContractCase: Sendable, CustomTestStringConvertible {
         releases.flatMap { release in
             areas.flatMap { area -> [ContractCase] in
                 let common = files(in: "contract/\(area)")
-                let own = Self.releases.filter { ConsulRelease($0)! <= ConsulRelease(release)! }.reduce([:]) {
-                    $0.merging(files(in: "contract/versions/\($1)/\(area)")) { $1 }
-                }
+                let own = Self.releases
+                    .filter { ConsulRelease($0)! <= ConsulRelease(release)! }
+                    .reduce([:]) { $0.merging(files(in: "contract/versions/\($1)/\(area)")) { $1 } }
                 let more = files(in: "recorded/\(release)/\(area)")
                 precondition(!common.isEmpty, "no recorded cases of \(area)")
-                return common.merging(own) { $1 }.merging(more) { $1 }.sorted { $0.key < $1.key }.map {
-                    ContractCase(reading: $0.value, release)
-                }
+                return
+                    common
+                    .merging(own) { $1 }
+                    .merging(more) { $1 }
+                    .sorted { $0.key < $1.key }
+                    .map { ContractCase(reading: $0.value, release) }
             }
         }
     }
@@ -49,10 +52,13 @@ struct ContractCase: Sendable, CustomTestStringConvertible {
         ["contract", "recorded"].reduce(0) { sum, folder in
             let path = fixtures.appendingPathComponent(folder).path
             let files = FileManager.default.enumerator(atPath: path)?.compactMap { $0 as? String } ?? []
-            return files.filter { $0.hasSuffix(".json") }.reduce(sum) { sum, file in
-                let text = (try? String(contentsOfFile: path + "/" + file, encoding: .utf8)) ?? ""
-                return sum + text.components(separatedBy: "\"expect\":").count - 1
-            }
+            return
+                files
+                .filter { $0.hasSuffix(".json") }
+                .reduce(sum) { sum, file in
+                    let text = (try? String(contentsOfFile: path + "/" + file, encoding: .utf8)) ?? ""
+                    return sum + text.components(separatedBy: "\"expect\":").count - 1
+                }
         }
     }
 
@@ -71,9 +77,15 @@ struct ContractCase: Sendable, CustomTestStringConvertible {
             let json = try? JSONParser.parse(
                 Array(
                     String(decoding: data, as: UTF8.self).replacingOccurrences(
-                        of: recorded, with: ConsulRelease(release)!.description
-                    ).utf8))
-        else { preconditionFailure("\(path) is no recorded case") }
+                        of: recorded,
+                        with: ConsulRelease(release)!.description
+                    ).utf8
+                )
+            )
+        else {
+            preconditionFailure("\(path) is no recorded case")
+        }
+
         name = json["name"]?.text ?? path
         area = json["area"]?.text ?? ""
         config = json["config"] ?? .null
@@ -108,25 +120,72 @@ extension JSONValue {
         return members.last { $0.name == name }?.value
     }
 
-    var text: String? { if case .string(let text) = self { text } else { nil } }
-    var integer: Int? { if case .number(let text) = self { Int(text) } else { nil } }
-    var double: Double? { if case .number(let text) = self { Double(text) } else { nil } }
-    var isNull: Bool { if case .null = self { true } else { false } }
-    var elements: [JSONValue] { if case .array(let elements) = self { elements } else { [] } }
-    var members: [(name: String, value: JSONValue)] { if case .object(let members) = self { members } else { [] } }
+    var text: String? {
+        if case .string(let text) = self {
+            text
+        } else {
+            nil
+        }
+    }
+
+    var integer: Int? {
+        if case .number(let text) = self {
+            Int(text)
+        } else {
+            nil
+        }
+    }
+
+    var double: Double? {
+        if case .number(let text) = self {
+            Double(text)
+        } else {
+            nil
+        }
+    }
+
+    var isNull: Bool {
+        if case .null = self {
+            true
+        } else {
+            false
+        }
+    }
+
+    var elements: [JSONValue] {
+        if case .array(let elements) = self {
+            elements
+        } else {
+            []
+        }
+    }
+
+    var members: [(name: String, value: JSONValue)] {
+        if case .object(let members) = self {
+            members
+        } else {
+            []
+        }
+    }
 
     /// The value as compact JSON, members sorted, for messages and for sorting.
     var canonical: String {
         switch self {
-        case .null: "null"
-        case .bool(let value): value ? "true" : "false"
-        case .number(let text): text
-        case .string(let text): GoQuote.quote(text)
-        case .array(let elements): "[" + elements.map(\.canonical).joined(separator: ",") + "]"
+        case .null:
+            "null"
+        case .bool(let value):
+            value ? "true" : "false"
+        case .number(let text):
+            text
+        case .string(let text):
+            GoQuote.quote(text)
+        case .array(let elements):
+            "[" + elements.map(\.canonical).joined(separator: ",") + "]"
         case .object(let members):
             "{"
                 + members.sorted { $0.name < $1.name }.map { GoQuote.quote($0.name) + ":" + $0.value.canonical }.joined(
-                    separator: ",") + "}"
+                    separator: ","
+                ) + "}"
         }
     }
 
@@ -140,6 +199,7 @@ extension JSONValue {
                 value = value?[String(part)]
             }
         }
+
         return value
     }
 }

@@ -16,13 +16,25 @@ struct ContractPattern {
         while let open = rest.firstIndex(of: "«"), let close = rest[open...].firstIndex(of: "»") {
             expression += Self.escape(rest[..<open])
             let parts = rest[rest.index(after: open)..<close].split(separator: ":", maxSplits: 1).map(String.init)
-            append(parts[0], parts.count > 1 ? parts[1] : "", ports: ports, temporaryFolder: temporaryFolder)
+            append(
+                parts[0],
+                parts.count > 1 ? parts[1] : "",
+                ports: ports,
+                temporaryFolder: temporaryFolder
+            )
+
             rest = rest[rest.index(after: close)...]
         }
+
         expression += Self.escape(rest)
     }
 
-    private mutating func append(_ kind: String, _ argument: String, ports: [String: String], temporaryFolder: String) {
+    private mutating func append(
+        _ kind: String,
+        _ argument: String,
+        ports: [String: String],
+        temporaryFolder: String
+    ) {
         switch kind {
         case "uuid":
             tokens.append(.uuid(argument))
@@ -33,11 +45,16 @@ struct ContractPattern {
         case "time":
             expression +=
                 #"[0-9]{4}-[0-9]{2}-[0-9]{2}[T ][0-9]{2}:[0-9]{2}:[0-9]{2}(?:\.[0-9]+)?(?: ?Z| ?[+-][0-9]{2}:?[0-9]{2}(?: [A-Z]+)?)"#
-        case "int": expression += "-?[0-9]+"
-        case "number": expression += #"-?[0-9]+(?:\.[0-9]+)?(?:[eE][+-]?[0-9]+)?"#
-        case "port": expression += ports[argument] ?? "no port of that name"
-        case "tmp": expression += Self.escape(temporaryFolder[...])
-        default: expression += #"[\s\S]*"#
+        case "int":
+            expression += "-?[0-9]+"
+        case "number":
+            expression += #"-?[0-9]+(?:\.[0-9]+)?(?:[eE][+-]?[0-9]+)?"#
+        case "port":
+            expression += ports[argument] ?? "no port of that name"
+        case "tmp":
+            expression += Self.escape(temporaryFolder[...])
+        default:
+            expression += #"[\s\S]*"#
         }
     }
 
@@ -45,13 +62,17 @@ struct ContractPattern {
     func match(_ text: String) -> [String]? {
         guard let regex = try? Regex(expression).matchingSemantics(.unicodeScalar),
             let match = text.wholeMatch(of: regex)
-        else { return nil }
+        else {
+            return nil
+        }
         return match.output.dropFirst().map { $0.substring.map(String.init) ?? "" }
     }
 
     private static func escape(_ text: Substring) -> String {
         text.reduce(into: "") { out, character in
-            if "\\.+*?()|[]{}^$/".contains(character) { out += "\\" }
+            if "\\.+*?()|[]{}^$/".contains(character) {
+                out += "\\"
+            }
             out.append(character)
         }
     }

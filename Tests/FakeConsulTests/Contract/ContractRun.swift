@@ -8,7 +8,15 @@ import Foundation
 /// `target` get the answer that the case has set.
 final class ContractRun {
     static let nodeID = "11111111-2222-3333-4444-555555555555"
-    static let ports = ["http": "28500", "dns": "28600", "server": "28300", "serf_lan": "28301", "serf_wan": "28302"]
+
+    static let ports = [
+        "http": "28500",
+        "dns": "28600",
+        "server": "28300",
+        "serf_lan": "28301",
+        "serf_wan": "28302",
+    ]
+
     static let temporaryFolder = "/tmp/contract"
 
     private let world: TestWorld
@@ -21,11 +29,18 @@ final class ContractRun {
 
     init(_ contract: ContractCase) throws {
         let config = try Self.configuration(of: contract)
-        world = try TestWorld(flags: ["-dev", "-sim-consul-version=\(contract.release)"], json: config.canonical)
+        world = try TestWorld(
+            flags: ["-dev", "-sim-consul-version=\(contract.release)"],
+            json: config.canonical
+        )
+
         let acl = config["acl"]
         isOpen = acl?["enabled"] != .bool(true) || acl?["tokens"]?["agent"] != nil
         saved = ["tmp": Self.temporaryFolder, "node_id": Self.nodeID]
-        for (name, port) in ports { saved["port_" + name] = port }
+
+        for (name, port) in ports {
+            saved["port_" + name] = port
+        }
     }
 
     /// The configuration of the recorded agent.
@@ -40,7 +55,12 @@ final class ContractRun {
 
     /// Plays every step; the problems, each with its step.
     func play(_ contract: ContractCase) -> [String] {
-        var comparer = ContractComparer(startIndex: startIndex, ports: ports, temporaryFolder: Self.temporaryFolder)
+        var comparer = ContractComparer(
+            startIndex: startIndex,
+            ports: ports,
+            temporaryFolder: Self.temporaryFolder
+        )
+
         var problems: [String] = []
         for (number, step) in contract.steps.enumerated() {
             do {
@@ -49,12 +69,21 @@ final class ContractRun {
                     try comparer.compare(ask(step), to: want)
                     continue
                 }
-                guard let (response, elapsed) = try perform(step), let want = step.expected else { continue }
+
+                guard let (response, elapsed) = try perform(step),
+                    let want = step.expected
+                else {
+                    continue
+                }
+
                 comparer.ports = ports
                 try comparer.compare(response, to: want, step: step)
                 try compareElapsed(elapsed, step: step)
-            } catch { problems.append("step \(number + 1)  \(step.title)\n    \(error)") }
+            } catch {
+                problems.append("step \(number + 1)  \(step.title)\n    \(error)")
+            }
         }
+
         return problems
     }
 
@@ -91,7 +120,8 @@ final class ContractRun {
         case "target":
             setTarget(step.id, status: step.json["status"]?.integer ?? 200)
             return nil
-        default: throw Mismatch("a step of kind \(step.kind) has no place in this process")
+        default:
+            throw Mismatch("a step of kind \(step.kind) has no place in this process")
         }
     }
 
@@ -99,24 +129,34 @@ final class ContractRun {
         let query = step.json["query"] ?? .null
         let isTrue = { (name: String) -> Bool? in query[name].map { $0.canonical == "true" } }
         return world.ask(
-            saved.fill(query["name"]?.text ?? ""), DNSType(name: query["type"]?.text ?? "A") ?? .a,
-            isTCP: isTrue("tcp") ?? false, edns: query["edns"]?.integer.map { UInt16($0) },
-            isRecursive: isTrue("rd") ?? true)
+            saved.fill(query["name"]?.text ?? ""),
+            DNSType(name: query["type"]?.text ?? "A") ?? .a,
+            isTCP: isTrue("tcp") ?? false,
+            edns: query["edns"]?.integer.map { UInt16($0) },
+            isRecursive: isTrue("rd") ?? true
+        )
     }
 
-    private func finish(_ step: ContractStep, id: RequestID, startedAt: Instant) throws -> (Response, Duration)? {
+    private func finish(
+        _ step: ContractStep,
+        id: RequestID,
+        startedAt: Instant
+    ) throws -> (Response, Duration)? {
         if step.expected?["error"] != nil {
             let isEnded = world.wait { world.hangUps[id] != nil }
             guard isEnded else { throw Mismatch("the connection was not ended") }
             return nil
         }
+
         guard let (response, answeredAt) = world.answer(to: id, within: .seconds(90)) else {
             throw Mismatch("no answer in 90 s")
         }
+
         var plain = response
         if response.headers[.contentEncoding] == "gzip" {
             plain.body = try Gzip.decompress(response.body, limit: 16 << 20)
         }
+
         save(plain, step)
         return (plain, answeredAt - startedAt)
     }
@@ -124,21 +164,40 @@ final class ContractRun {
     private func submit(_ step: ContractStep) -> RequestID {
         let request = step.request
         var body: [UInt8] = []
-        if let text = request["body"]?.text { body = Array(saved.fill(text).utf8) }
-        if let json = request["body"], json.text == nil, !json.isNull { body = Array(saved.fill(json.asRecorded).utf8) }
-        if let encoded = request["body_base64"]?.text { body = [UInt8](Data(base64Encoded: encoded) ?? Data()) }
-        if let parts = request["body_repeat"]?.elements, let text = parts.first?.text, let count = parts.last?.integer {
+        if let text = request["body"]?.text {
+            body = Array(saved.fill(text).utf8)
+        }
+        if let json = request["body"], json.text == nil, !json.isNull {
+            body = Array(saved.fill(json.asRecorded).utf8)
+        }
+        if let encoded = request["body_base64"]?.text {
+            body = [UInt8](Data(base64Encoded: encoded) ?? Data())
+        }
+
+        if let parts = request["body_repeat"]?.elements,
+            let text = parts.first?.text,
+            let count = parts.last?.integer
+        {
             body = Array(String(repeating: text, count: count).utf8)
         }
-        if let name = request["body_from"]?.text { body = bodies[name] ?? [] }
+
+        if let name = request["body_from"]?.text {
+            body = bodies[name] ?? []
+        }
+
         let headers = request["headers"]?.members.map { ($0.name, saved.fill($0.value.text ?? "")) } ?? []
         return world.submit(
-            request["method"]?.text ?? "GET", saved.fill(request["path"]?.text ?? ""), headers: headers, body: body)
+            request["method"]?.text ?? "GET",
+            saved.fill(request["path"]?.text ?? ""),
+            headers: headers,
+            body: body
+        )
     }
 
     private func save(_ response: Response, _ step: ContractStep) {
         for (name, pointer) in step.json["save"]?.members ?? [] {
             guard let pointer = pointer.text else { continue }
+
             if pointer == "body" {
                 bodies[name] = response.body
             } else if pointer.hasPrefix("header:") {
@@ -159,9 +218,13 @@ final class ContractRun {
     }
 
     private func compareElapsed(_ elapsed: Duration, step: ContractStep) throws {
-        guard let bounds = step.json["elapsed"]?.elements, let low = bounds.first?.double,
+        guard let bounds = step.json["elapsed"]?.elements,
+            let low = bounds.first?.double,
             let high = bounds.last?.double
-        else { return }
+        else {
+            return
+        }
+
         let seconds = Double(elapsed.nanoseconds) / 1e9
         if seconds < low || seconds > high {
             throw Mismatch("answered after \(seconds) s, expected \(low) to \(high) s")
@@ -172,6 +235,7 @@ final class ContractRun {
         guard case .object(var members) = base, case .object(let added) = other else {
             return other.isNull ? base : other
         }
+
         for (name, value) in added {
             if let index = members.firstIndex(where: { $0.name == name }) {
                 members[index].value = merge(members[index].value, value)
@@ -179,6 +243,7 @@ final class ContractRun {
                 members.append((name, value))
             }
         }
+
         return .object(members)
     }
 }
@@ -187,12 +252,15 @@ extension JSONValue {
     /// The document as the recorder's language wrote it, with spaces: the length shows in some refusals.
     fileprivate var asRecorded: String {
         switch self {
-        case .array(let elements): "[" + elements.map(\.asRecorded).joined(separator: ", ") + "]"
+        case .array(let elements):
+            "[" + elements.map(\.asRecorded).joined(separator: ", ") + "]"
         case .object(let members):
             "{"
                 + members.map { JSONValue.string($0.name).canonical + ": " + $0.value.asRecorded }.joined(
-                    separator: ", ") + "}"
-        default: canonical
+                    separator: ", "
+                ) + "}"
+        default:
+            canonical
         }
     }
 }

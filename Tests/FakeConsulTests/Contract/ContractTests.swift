@@ -15,7 +15,8 @@ struct ContractTests {
 
     static let cases = ContractCase.all(in: areas).filter { !$0.hasCommands }
 
-    @Test(arguments: cases) func answersLikeConsul(_ contract: ContractCase) throws {
+    @Test(arguments: cases)
+    func answersLikeConsul(_ contract: ContractCase) throws {
         let problems = try ContractRun(contract).play(contract)
         expect(problems.isEmpty, "\(contract.name):\n\(problems.joined(separator: "\n"))")
     }

@@ -25,20 +25,32 @@ struct ACLRulesFuzzTests {
         var mutator = Mutator(seed: 11, alphabet: alphabet)
         let corpus = Self.corpus.map { Array($0.utf8) }
         let questions: [ACLResource] = [
-            .acl, .key("a/b"), .keyPrefix("a"), .service("web"), .anyService, .allServices, .intention("*"), .mesh,
+            .acl,
+            .key("a/b"),
+            .keyPrefix("a"),
+            .service("web"),
+            .anyService,
+            .allServices,
+            .intention("*"),
+            .mesh,
         ]
-        var (read, refused) = (0, 0)
+
+        var read = 0
+        var refused = 0
         for round in 0..<Self.rounds {
             let text = String(decoding: mutator.mutate(corpus[round % corpus.count]), as: UTF8.self)
             do {
                 let rules = CompiledACLRules([try ACLRules(parsing: text)])
-                for question in questions { _ = rules.decision(.write, question) }
+                for question in questions {
+                    _ = rules.decision(.write, question)
+                }
                 read += 1
             } catch {
                 expect(!error.message.isEmpty)
                 refused += 1
             }
         }
+
         expectGreaterThan(read, Self.rounds / 100, "\(read) were read, \(refused) refused")
         expectGreaterThan(refused, Self.rounds / 4, "\(read) were read, \(refused) refused")
     }
@@ -46,7 +58,9 @@ struct ACLRulesFuzzTests {
     @Test func deepRules_areRefused() {
         let deep = String(repeating: "key { a { ", count: 20_000)
         #expect(throws: FormatError.self) { try ACLRules(parsing: deep) }
-        #expect(throws: FormatError.self) { try ACLRules(parsing: String(repeating: "{\"key\":", count: 20_000)) }
+        #expect(throws: FormatError.self) {
+            try ACLRules(parsing: String(repeating: "{\"key\":", count: 20_000))
+        }
     }
 
     @Test func manyRules_areQuicklyAsked() throws {

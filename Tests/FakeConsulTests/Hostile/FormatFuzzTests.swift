@@ -25,14 +25,21 @@ struct FormatFuzzTests {
 
     static let formats = [hcl, scenario, rules, filter, messagePack, tar, gzip, records, recording]
 
-    @Test(arguments: formats) func brokenDocuments_areReadOrRefused(_ format: Format) {
-        for document in format.documents { expect(format.reads(document), "a good document of \(format.name)") }
+    @Test(arguments: formats)
+    func brokenDocuments_areReadOrRefused(_ format: Format) {
+        for document in format.documents {
+            expect(format.reads(document), "a good document of \(format.name)")
+        }
+
         var mutator = Mutator(seed: Effort.seeds(1).lowerBound, alphabet: format.alphabet)
         var refused = 0
         for round in 0..<Self.count {
             let document = format.documents[round % format.documents.count]
-            if !format.reads(mutator.mutate(document)) { refused += 1 }
+            if !format.reads(mutator.mutate(document)) {
+                refused += 1
+            }
         }
+
         // The mutations must do something, and not everything.
         expectGreaterThan(refused, Self.count / 20)
     }
@@ -48,17 +55,23 @@ struct FormatFuzzTests {
             #"acl { enabled = true tokens { agent = "x" } } # end"#,
             "retry_join = [\"a\", \"b\"]\nnode_meta { a = <<EOF\nx\nEOF\n}",
             #"{"server": true, "ports": {"http": 8500}, "retry_join": ["a", 1, true]}"#,
-        ].map { Array($0.utf8) }, alphabet: Array("{}[]\"=,:<-EOF\n\r\t #/*\\$.0189xuaé_+".utf8) + [0, 0xff],
-        reads: { (try? HCLParser.parse($0, isStrict: true)) != nil })
+        ].map { Array($0.utf8) },
+        alphabet: Array("{}[]\"=,:<-EOF\n\r\t #/*\\$.0189xuaé_+".utf8) + [0, 0xff],
+        reads: { (try? HCLParser.parse($0, isStrict: true)) != nil }
+    )
 
     private static let scenario = Format(
-        name: "scenarios", documents: Scenario.names.compactMap { try? Array(Scenario(named: $0).text.utf8) },
+        name: "scenarios",
+        documents: Scenario.names.compactMap { try? Array(Scenario(named: $0).text.utf8) },
         alphabet: Array("{}[]\"=,:<-\n #/*\\$.0159smh%aeinorst_".utf8) + [0, 0xff],
         reads: { document in
-            guard let scenario = try? Scenario(parsing: String(decoding: document, as: UTF8.self)) else { return false }
+            guard let scenario = try? Scenario(parsing: String(decoding: document, as: UTF8.self)) else {
+                return false
+            }
             // Values that were read can be written.
             return (try? Scenario(parsing: scenario.text))?.text == scenario.text
-        })
+        }
+    )
 
     /// YAML with PromQL in it.
     private static let rules = Format(
@@ -68,16 +81,23 @@ struct FormatFuzzTests {
             "groups:\n  - name: 'a'\n    rules:\n      - record: a:b\n        expr: >-\n          sum by (a) (rate(x[5m]))\n"
                 + "            / on (a) y offset 1h\n        labels: {a: \"b\\n\", c: d}",
             #"{"groups": [{"name": "a", "rules": [{"alert": "A", "expr": "-x ^ 2 unless absent(y) or 1 < bool 2"}]}]}"#,
-        ].map { Array($0.utf8) }, alphabet: Array("{}[]()\"'=,:<->|&*!~\n\t #/\\.0159smahexproulg_é".utf8) + [0, 0xff],
-        reads: { (try? RuleFile(parsing: $0, name: "a.yml")) != nil })
+        ].map { Array($0.utf8) },
+        alphabet: Array("{}[]()\"'=,:<->|&*!~\n\t #/\\.0159smahexproulg_é".utf8) + [0, 0xff],
+        reads: { (try? RuleFile(parsing: $0, name: "a.yml")) != nil }
+    )
 
     private static let filter = Format(
         name: "filter expressions",
         documents: [
-            #"Meta["a"] == "b" and not (Node matches "^n[0-9]+$")"#, #"Meta is not empty or "x" in Meta"#,
+            #"Meta["a"] == "b" and not (Node matches "^n[0-9]+$")"#,
+            #"Meta is not empty or "x" in Meta"#,
             #"Address != `10.0.0.1` and TaggedAddresses.lan contains "1""#,
-        ].map { Array($0.utf8) }, alphabet: Array("()[]\"`.=!-019 aintoрé\n\\*+".utf8) + [0xff],
-        reads: { (try? CompiledFilter(String(decoding: $0, as: UTF8.self), for: Node.filterSchema)) != nil })
+        ].map { Array($0.utf8) },
+        alphabet: Array("()[]\"`.=!-019 aintoрé\n\\*+".utf8) + [0xff],
+        reads: {
+            (try? CompiledFilter(String(decoding: $0, as: UTF8.self), for: Node.filterSchema)) != nil
+        }
+    )
 
     private static let messagePack = Format(
         name: "MessagePack",
@@ -89,21 +109,28 @@ struct FormatFuzzTests {
             var writer = MessagePackWriter()
             writer.value(value)
             return writer.bytes
-        }, alphabet: binary,
+        },
+        alphabet: binary,
         reads: { document in
             var reader = MessagePackReader(document)
             return (try? reader.value()) != nil && reader.isAtEnd
-        })
+        }
+    )
 
     private static let tar = Format(
-        name: "tar", documents: [archive], alphabet: Array("0123456789 =\n\0xLKg".utf8) + [0x80, 0xff],
+        name: "tar",
+        documents: [archive],
+        alphabet: Array("0123456789 =\n\0xLKg".utf8) + [0x80, 0xff],
         reads: { document in
             var reader = TarReader(document)
             do {
                 while try reader.next() != nil {}
                 return true
-            } catch { return false }
-        })
+            } catch {
+                return false
+            }
+        }
+    )
 
     private static let archive: [UInt8] = {
         var writer = TarWriter()
@@ -112,26 +139,39 @@ struct FormatFuzzTests {
     }()
 
     private static let gzip = Format(
-        name: "gzip", documents: [GzipTests.compressedJSON, Gzip.store(Array(0...255)), Gzip.store([])],
-        alphabet: binary, reads: { (try? Gzip.decompress($0, limit: 1 << 16)) != nil })
+        name: "gzip",
+        documents: [GzipTests.compressedJSON, Gzip.store(Array(0...255)), Gzip.store([])],
+        alphabet: binary,
+        reads: { (try? Gzip.decompress($0, limit: 1 << 16)) != nil }
+    )
 
     private static let records = Format(
-        name: "state.bin", documents: [stateBin], alphabet: binary,
-        reads: { (try? StateSnapshot(records: $0, index: 9, at: Instant(nanoseconds: 0))) != nil })
+        name: "state.bin",
+        documents: [stateBin],
+        alphabet: binary,
+        reads: { (try? StateSnapshot(records: $0, index: 9, at: Instant(nanoseconds: 0))) != nil }
+    )
 
     /// Its records without their checksums, which would hide almost every change.
     private static let recording = Format(
-        name: "recordings", documents: (try? RecordedWorld.sample).map { [$0] } ?? [], alphabet: binary,
+        name: "recordings",
+        documents: (try? RecordedWorld.sample).map { [$0] } ?? [],
+        alphabet: binary,
         reads: { record in
             var file = Recording.mark
             LogFrames.append(record, to: &file)
             return (try? Recording(file)) != nil
-        })
+        }
+    )
 
     private static let stateBin: [UInt8] = {
         let test = TestStore()
         let check = Samples.check
-        test.apply(.register(RegisterCommand(node: Samples.node, service: Samples.service, checks: [check])), at: 1)
+        test.apply(
+            .register(RegisterCommand(node: Samples.node, service: Samples.service, checks: [check])),
+            at: 1
+        )
+
         test.apply(.session(.set(Session(id: "s", node: "n1"))), at: 2)
         test.set("a", at: 3)
         return test.store.snapshot.records

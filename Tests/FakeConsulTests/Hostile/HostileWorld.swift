@@ -6,7 +6,9 @@ import LibC
 
 /// A world whose clients send whatever they like. It keeps account: each request is answered once, or waits.
 final class HostileWorld {
-    enum Fate: Equatable { case waiting, answered, streaming }
+    enum Fate: Equatable {
+        case waiting, answered, streaming
+    }
 
     private let world: TestWorld
     /// What was wrong, in words.
@@ -39,15 +41,21 @@ final class HostileWorld {
         while true {
             switch parser.next(bodyLimit: { world.bodyLimit(of: $0.request) }) {
             case .needsMore:
-                if hasEnded { return }
+                if hasEnded {
+                    return
+                }
                 parser.end()
                 hasEnded = true
-            case .sendContinue: break
+            case .sendContinue:
+                break
             case .refused(let refusal):
                 refusalCount += 1
-                if !Self.isValid(refusal.status) { problems.append("refused with \(refusal.status.code)") }
+                if !Self.isValid(refusal.status) {
+                    problems.append("refused with \(refusal.status.code)")
+                }
                 return
-            case .request(let request, _): receive(request)
+            case .request(let request, _):
+                receive(request)
             }
         }
     }
@@ -55,11 +63,19 @@ final class HostileWorld {
     private func receive(_ request: Request) {
         requestCount += 1
         // The shell answers this one itself.
-        if request.asteriskFormResponse != nil { return }
+        if request.asteriskFormResponse != nil {
+            return
+        }
+
         // What is meant to delete the keys that are to stay is left out.
-        if deletesKept(request) { return }
+        if deletesKept(request) {
+            return
+        }
+
         let id = world.send(request, to: 0)
-        if fate(of: id) != .answered { waiting.append(id) }
+        if fate(of: id) != .answered {
+            waiting.append(id)
+        }
     }
 
     /// Nil if the client has hung up.
@@ -75,7 +91,13 @@ final class HostileWorld {
         if request.path.starts(with: "/v1/txn".utf8) {
             return String(decoding: request.body, as: UTF8.self).lowercased().contains("tree")
         }
-        guard request.method == HTTPMethod("DELETE"), request.path.starts(with: "/v1/kv/".utf8) else { return false }
+
+        guard request.method == HTTPMethod("DELETE"),
+            request.path.starts(with: "/v1/kv/".utf8)
+        else {
+            return false
+        }
+
         return Self.keptPrefix.utf8.starts(with: request.path.dropFirst(7))
     }
 
@@ -88,14 +110,20 @@ final class HostileWorld {
     func hangUp(_ count: Int) {
         for id in waiting.prefix(count) where fates[id] != .answered {
             let answersAfterHangUp = world.change { $0.clientHungUp(id) }
-            if !answersAfterHangUp { fates[id] = nil }
+            if !answersAfterHangUp {
+                fates[id] = nil
+            }
         }
+
         waiting.removeFirst(min(count, waiting.count))
         if waiting.isEmpty && world.cluster.blockedClientCount != 0 {
             problems.append("\(world.cluster.blockedClientCount) queries are parked for nobody")
         }
+
         let hasStreams = world.cluster.agents.contains { !$0.streams.isEmpty }
-        if waiting.isEmpty && hasStreams { problems.append("streams for nobody") }
+        if waiting.isEmpty && hasStreams {
+            problems.append("streams for nobody")
+        }
     }
 
     // MARK: What must hold
@@ -134,15 +162,22 @@ final class HostileWorld {
 
     private func follow(_ effect: Effect) {
         switch effect {
-        case .respond(let id, let response): take(response, of: id)
+        case .respond(let id, let response):
+            take(response, of: id)
         case .begin(let id, let head):
             if fate(of: id) != .waiting {
                 problems.append("a stream for a request that is \(fates[id].map { "\($0)" } ?? "gone")")
             }
             fates[id] = .streaming
-            if !Self.isValid(head.status) { problems.append("status \(head.status.code)") }
-        case .send(let id, _): if fates[id] != .streaming { problems.append("a piece for no stream") }
-        default: break
+            if !Self.isValid(head.status) {
+                problems.append("status \(head.status.code)")
+            }
+        case .send(let id, _):
+            if fates[id] != .streaming {
+                problems.append("a piece for no stream")
+            }
+        default:
+            break
         }
     }
 
@@ -150,17 +185,25 @@ final class HostileWorld {
         if fate(of: id) != .waiting {
             problems.append("an answer to a request that is \(fates[id].map { "\($0)" } ?? "gone")")
         }
+
         fates[id] = .answered
         lastAnswer = response
         statuses[response.status.code, default: 0] += 1
-        if !Self.isValid(response.status) { problems.append("status \(response.status.code)") }
+
+        if !Self.isValid(response.status) {
+            problems.append("status \(response.status.code)")
+        }
         if response.status.code >= 500, let word = Self.ownWord(in: response.body) {
             problems.append("the text says \(word): \(String(decoding: response.body.prefix(300), as: UTF8.self))")
         }
+
         // Some handlers write a refusal, and then their answer.
         let isJSON = response.headers[.contentType] == "application/json" && response.headers[.contentEncoding] == nil
         guard isJSON, response.status == .ok, response.body.count < 2000 else { return }
-        if (try? JSONParser.parse(response.body, .whole)) == nil { problems.append("the answer is no JSON") }
+
+        if (try? JSONParser.parse(response.body, .whole)) == nil {
+            problems.append("the answer is no JSON")
+        }
     }
 
     private static func isValid(_ status: HTTPStatus) -> Bool {
@@ -170,9 +213,14 @@ final class HostileWorld {
     /// A word of ours, or of the language's, that no answer of Consul's has.
     private static func ownWord(in body: [UInt8]) -> String? {
         let text = String(decoding: body.prefix(2000), as: UTF8.self)
-        return ["Optional(", "FakeConsul", "unexpected return type", "FormatError", "Failure(", "Swift."].first {
-            text.contains($0)
-        }
+        return [
+            "Optional(",
+            "FakeConsul",
+            "unexpected return type",
+            "FormatError",
+            "Failure(",
+            "Swift.",
+        ].first { text.contains($0) }
     }
 }
 

@@ -17,12 +17,16 @@ struct RequestFuzzTests {
     /// No request may cost more of the processor, in seconds.
     private static let patience = 5.0
 
-    @Test(arguments: Effort.seeds(4)) func brokenRequests_areEachAnsweredOnce_andNothingIsLost(seed: UInt64) throws {
-        let (corpus, documents) = (RequestCorpus.all, RequestCorpus.withJSON)
+    @Test(arguments: Effort.seeds(4))
+    func brokenRequests_areEachAnsweredOnce_andNothingIsLost(seed: UInt64) throws {
+        let corpus = RequestCorpus.all
+        let documents = RequestCorpus.withJSON
         let diary = Diary(seed: seed)
         var mutator = RequestMutator(seed: seed)
         var world = try HostileWorld(seed: seed)
-        var (requests, statuses) = (0, [Int: Int]())
+        var requests = 0
+        var statuses = [Int: Int]()
+
         for round in 0..<Self.rounds {
             if round % Self.lifetime == Self.lifetime - 1 {
                 finish(world, "seed \(seed) before round \(round)")
@@ -30,6 +34,7 @@ struct RequestFuzzTests {
                 statuses.merge(world.statuses, uniquingKeysWith: +)
                 world = try HostileWorld(seed: seed &+ UInt64(round))
             }
+
             let request = mutator.next(from: corpus, documents)
             diary.note(request, round: round)
             let start = threadSeconds()
@@ -37,23 +42,44 @@ struct RequestFuzzTests {
             live(in: world, round: round, &mutator)
             let spent = threadSeconds() - start
             let problems = world.takeProblems()
-            if problems.isEmpty && spent < Self.patience { continue }
+
+            if problems.isEmpty && spent < Self.patience {
+                continue
+            }
+
             Issue.record("seed \(seed) round \(round), \(spent) s: \(problems)\n\(Diary.text(of: request))")
         }
+
         finish(world, "seed \(seed) at the end")
         diary.remove()
+
         // Else it is the parser alone, or the refusals, that have been tried.
-        expectGreaterThan(requests, Self.rounds * 3 / 4, "only \(requests) requests came through the parser")
+        expectGreaterThan(
+            requests,
+            Self.rounds * 3 / 4,
+            "only \(requests) requests came through the parser"
+        )
+
         for status in [200, 400, 404, 405, 500] {
-            expectGreaterThan(statuses[status, default: 0], Self.rounds / 200, "\(statuses) has hardly any \(status)")
+            expectGreaterThan(
+                statuses[status, default: 0],
+                Self.rounds / 200,
+                "\(statuses) has hardly any \(status)"
+            )
         }
     }
 
     /// What goes on beside: time passes, clients hang up, others write.
     private func live(in world: HostileWorld, round: Int, _ mutator: inout RequestMutator) {
-        if world.waiting.count > 24 { world.hangUp(mutator.below(2) == 0 ? world.waiting.count : 12) }
-        if round % 64 == 63 { world.keep() }
-        if round % 128 == 127 { world.advance(by: .milliseconds(mutator.below(20_000))) }
+        if world.waiting.count > 24 {
+            world.hangUp(mutator.below(2) == 0 ? world.waiting.count : 12)
+        }
+        if round % 64 == 63 {
+            world.keep()
+        }
+        if round % 128 == 127 {
+            world.advance(by: .milliseconds(mutator.below(20_000)))
+        }
     }
 
     private func finish(_ world: HostileWorld, _ place: String) {
@@ -62,7 +88,10 @@ struct RequestFuzzTests {
         world.checkKept()
         world.hangUp(world.waiting.count)
         let problems = world.takeProblems()
-        if !problems.isEmpty { Issue.record("\(place): \(problems)") }
+
+        if !problems.isEmpty {
+            Issue.record("\(place): \(problems)")
+        }
     }
 }
 
@@ -85,7 +114,9 @@ private struct Diary {
         try? file?.write(contentsOf: Data("seed \(seed) round \(round)\n".utf8) + Data(request))
     }
 
-    func remove() { try? FileManager.default.removeItem(atPath: path) }
+    func remove() {
+        try? FileManager.default.removeItem(atPath: path)
+    }
 
     static func text(of request: [UInt8]) -> String {
         GoQuote.quote(String(decoding: request.prefix(3000), as: UTF8.self))

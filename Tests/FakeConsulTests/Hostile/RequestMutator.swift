@@ -10,26 +10,42 @@ struct RequestMutator {
     init(seed: UInt64) {
         random = SplitMix(state: seed)
         bytes = Mutator(
-            seed: seed, alphabet: Array("%/?&=+.;:#\"\\{}[],0-9eE \t\r\n\u{0}\u{7f}é".utf8) + [0x80, 0xff, 0xc0])
+            seed: seed,
+            alphabet: Array("%/?&=+.;:#\"\\{}[],0-9eE \t\r\n\u{0}\u{7f}é".utf8) + [0x80, 0xff, 0xc0]
+        )
     }
 
-    mutating func below(_ bound: Int) -> Int { random.below(bound) }
+    mutating func below(_ bound: Int) -> Int {
+        random.below(bound)
+    }
 
     /// The bytes of one broken request.
     mutating func next(from corpus: [SampleRequest], _ documents: [SampleRequest]) -> [UInt8] {
         let choice = below(20)
         var sample = choice < 9 ? documents[below(documents.count)] : corpus[below(corpus.count)]
         switch choice {
-        case 0..<8: if let json = sample.json { sample.body = brokenDocument(json) }
-        case 8: sample.body = bytes.mutate(sample.body)
-        case 9..<13: sample.target = withAbsurdQuery(sample.target)
-        case 13: sample.headers.append(Hostile.headers[below(Hostile.headers.count)])
-        case 14: sample.target += Hostile.tails[below(Hostile.tails.count)]
-        case 15: frameBadly(&sample)
-        case 16: sample.method = Hostile.methods[below(Hostile.methods.count)]
-        case 17, 18: return withBrokenLine(sample.bytes)
-        default: break
+        case 0..<8:
+            if let json = sample.json {
+                sample.body = brokenDocument(json)
+            }
+        case 8:
+            sample.body = bytes.mutate(sample.body)
+        case 9..<13:
+            sample.target = withAbsurdQuery(sample.target)
+        case 13:
+            sample.headers.append(Hostile.headers[below(Hostile.headers.count)])
+        case 14:
+            sample.target += Hostile.tails[below(Hostile.tails.count)]
+        case 15:
+            frameBadly(&sample)
+        case 16:
+            sample.method = Hostile.methods[below(Hostile.methods.count)]
+        case 17, 18:
+            return withBrokenLine(sample.bytes)
+        default:
+            break
         }
+
         return sample.bytes
     }
 
@@ -45,6 +61,7 @@ struct RequestMutator {
         let value = Hostile.values[below(Hostile.values.count)]
         let parts = target.split(separator: "?", maxSplits: 1).map(String.init)
         guard let path = parts.first else { return target }
+
         var pairs = parts.count == 2 ? parts[1].split(separator: "&").map(String.init) : []
         if !pairs.isEmpty && below(2) == 0 {
             let place = below(pairs.count)
@@ -52,6 +69,7 @@ struct RequestMutator {
         } else {
             pairs.append("\(Hostile.parameters[below(Hostile.parameters.count)])=\(value)")
         }
+
         return path + "?" + pairs.joined(separator: "&")
     }
 
@@ -59,14 +77,28 @@ struct RequestMutator {
         if below(2) == 0 {
             let count = sample.body.count
             let lengths = [
-                "\(count + 1)", "\(max(0, count - 1))", "-1", "+\(count)", "18446744073709551616", "0x10", "",
+                "\(count + 1)",
+                "\(max(0, count - 1))",
+                "-1",
+                "+\(count)",
+                "18446744073709551616",
+                "0x10",
+                "",
             ]
+
             sample.headers.append(("Content-Length", lengths[below(lengths.count)]))
         } else {
             let sizes = [
-                "\(String(sample.body.count, radix: 16))", "fffffffffffffffff", "-1", "0x5", "", "g", "5;x=\"",
+                "\(String(sample.body.count, radix: 16))",
+                "fffffffffffffffff",
+                "-1",
+                "0x5",
+                "",
+                "g",
+                "5;x=\"",
                 "7fffffffffffffff",
             ]
+
             sample.headers.append(("Transfer-Encoding", "chunked"))
             sample.body = Array("\(sizes[below(sizes.count)])\r\n".utf8) + sample.body + Array("\r\n0\r\n\r\n".utf8)
         }
@@ -98,32 +130,48 @@ extension JSONValue {
     /// Writes the document with the value of that number, counted in the order of the text, replaced.
     ///
     /// - Parameter doubling: whether a member keeps its old value, too, under the same name.
-    func write(to text: inout [UInt8], replacing left: inout Int, by other: [UInt8], doubling: Bool = false) {
+    func write(
+        to text: inout [UInt8],
+        replacing left: inout Int,
+        by other: [UInt8],
+        doubling: Bool = false
+    ) {
         left -= 1
         if left == -1 {
             text += other
             return
         }
+
         switch self {
         case .array(let elements):
             text.append(UInt8(ascii: "["))
             for (index, element) in elements.enumerated() {
-                if index > 0 { text.append(UInt8(ascii: ",")) }
+                if index > 0 {
+                    text.append(UInt8(ascii: ","))
+                }
                 element.write(to: &text, replacing: &left, by: other)
             }
             text.append(UInt8(ascii: "]"))
         case .object(let members):
             text.append(UInt8(ascii: "{"))
             for (index, member) in members.enumerated() {
-                if index > 0 { text.append(UInt8(ascii: ",")) }
+                if index > 0 {
+                    text.append(UInt8(ascii: ","))
+                }
+
                 let name = Array(GoQuote.quote(member.name).utf8) + [UInt8(ascii: ":")]
                 text += name
                 let isNext = left == 0
                 member.value.write(to: &text, replacing: &left, by: other, doubling: doubling)
-                if isNext && doubling { text += [UInt8(ascii: ",")] + name + Array(member.value.canonical.utf8) }
+
+                if isNext && doubling {
+                    text += [UInt8(ascii: ",")] + name + Array(member.value.canonical.utf8)
+                }
             }
+
             text.append(UInt8(ascii: "}"))
-        default: text += Array(canonical.utf8)
+        default:
+            text += Array(canonical.utf8)
         }
     }
 }

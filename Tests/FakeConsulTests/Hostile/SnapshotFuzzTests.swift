@@ -21,7 +21,9 @@ struct SnapshotFuzzTests {
 
     private typealias Tables = [(name: String, bytes: [UInt8])]
 
-    private func tables() -> Tables { WholeSnapshotTests.tables(of: every.store.snapshot) }
+    private func tables() -> Tables {
+        WholeSnapshotTests.tables(of: every.store.snapshot)
+    }
 
     /// The names of the tables that are not as they were.
     private func changes(since before: Tables) -> [String] {
@@ -50,6 +52,7 @@ struct SnapshotFuzzTests {
                 before = tables()
             }
         }
+
         expectEqual(changes(since: before), [])
     }
 
@@ -58,7 +61,9 @@ struct SnapshotFuzzTests {
         var archive = try SnapshotArchive.read(file)
         let state = archive.state
         var mutator = Mutator(seed: 12, alphabet: Array(0...255))
-        var (refused, taken) = (0, 0)
+        var refused = 0
+        var taken = 0
+
         for _ in 0..<max(20, Self.count / 100) {
             let before = (tables: tables(), index: every.store.appliedIndex)
             archive.state = mutator.mutate(state)
@@ -71,6 +76,7 @@ struct SnapshotFuzzTests {
                 expectEqual(changes(since: before.tables), [])
             }
         }
+
         expectGreaterThan(refused, taken)
     }
 
@@ -78,28 +84,37 @@ struct SnapshotFuzzTests {
         let records = try self.records()
         var mutator = Mutator(seed: 13, alphabet: Array(0...255))
         let header = StateRecordWriter(lastIndex: 9).bytes
-        var (refused, taken) = (0, 0)
+        var refused = 0
+        var taken = 0
+
         for round in 0..<Self.count * 2 {
             let record = records[round / 2 % records.count]
             var writer = StateRecordWriter(lastIndex: 9)
+
             // Every second time what is broken is the bytes within the record, where it is bytes.
             if round % 2 == 0, case .bytes(let inner) = record.value {
                 writer.add(record.kind, .bytes(mutator.mutate(inner)))
             } else {
                 writer.add(record.kind, record.value)
             }
+
             var bytes = writer.bytes
-            if round % 2 == 1 { bytes = header + mutator.mutate(Array(bytes.dropFirst(header.count))) }
+            if round % 2 == 1 {
+                bytes = header + mutator.mutate(Array(bytes.dropFirst(header.count)))
+            }
+
             guard let state = try? StateSnapshot(records: bytes, index: 9, at: Instant(nanoseconds: 0)) else {
                 refused += 1
                 continue
             }
+
             taken += 1
             // What was taken can be written, and read again.
             #expect(throws: Never.self) {
                 try StateSnapshot(records: state.records, index: 9, at: Instant(nanoseconds: 0))
             }
         }
+
         expectGreaterThan(refused, Self.count / 5)
         expectGreaterThan(taken, Self.count / 20)
     }
@@ -107,7 +122,9 @@ struct SnapshotFuzzTests {
     private func records() throws -> [StateRecord] {
         var reader = try StateRecordReader(try SnapshotArchive.read(file).state)
         var records: [StateRecord] = []
-        while let record = try reader.next() { records.append(record) }
+        while let record = try reader.next() {
+            records.append(record)
+        }
         return records
     }
 }

@@ -30,9 +30,16 @@ struct WrongShapeTests {
         "DockerContainerID": "", "Shell": "", "ScriptArgs": [], "SuccessBeforePassing": 1, "FailuresBeforeWarning": 1,
         "FailuresBeforeCritical": 2, "DeregisterCriticalServiceAfter": "1h", "OutputMaxSize": 5
         """
+
     /// Consul looks whether they are texts or numbers, and leaves anything else alone.
     private static let checkTimes = Dictionary(
-        uniqueKeysWithValues: ["TTL", "Interval", "Timeout", "DeregisterCriticalServiceAfter"].map { ($0, anything) })
+        uniqueKeysWithValues: [
+            "TTL",
+            "Interval",
+            "Timeout",
+            "DeregisterCriticalServiceAfter",
+        ].map { ($0, anything) }
+    )
 
     static let documents: [Document] = [
         Document(
@@ -44,14 +51,18 @@ struct WrongShapeTests {
                  "EnableTagOverride": true, "Token": "", "SocketPath": "", "Check": {\(check)},
                  "Checks": [{"CheckID": "d", "TTL": "1s"}], "Locality": {"Region": "r", "Zone": "z"},
                  "Proxy": {"Mode": "", "Config": {"a": 1}}, "Connect": {"Native": false}}
-                """),
+                """
+        ),
         Document(
-            target: "/v1/agent/check/register", takes: checkTimes,
+            target: "/v1/agent/check/register",
+            takes: checkTimes,
             text:
                 "{\"ID\": \"i\", \"ServiceID\": \"\", \"Token\": \"\", \(check.replacing("\"CheckID\": \"c\", ", with: ""))}"
-        ), Document(target: "/v1/agent/check/update/t", text: #"{"Status": "passing", "Output": "o"}"#),
+        ),
+        Document(target: "/v1/agent/check/update/t", text: #"{"Status": "passing", "Output": "o"}"#),
         Document(
-            target: "/v1/catalog/register", takes: checkTimes.merging(["Definition": ["object"]]) { a, _ in a },
+            target: "/v1/catalog/register",
+            takes: checkTimes.merging(["Definition": ["object"]]) { a, _ in a },
             text: """
                 {"Datacenter": "dc1", "ID": "adf4238a-882b-9ddc-4a9d-5b6758e4159e", "Node": "n", "Address": "1.2.3.4",
                  "TaggedAddresses": {"lan": "1.2.3.4"}, "NodeMeta": {"k": "v"}, "SkipNodeUpdate": false,
@@ -60,40 +71,60 @@ struct WrongShapeTests {
                  "Check": {"Node": "n", "CheckID": "c", "Name": "c", "Notes": "n", "Status": "passing", "ServiceID": "s",
                    "Definition": {"Interval": "10s", "Timeout": "1s", "TCP": "1.2.3.4:1", "Header": {"X": ["y"]}}},
                  "Checks": [{"Node": "n", "CheckID": "d", "Status": "passing"}], "Token": ""}
-                """),
+                """
+        ),
         Document(
             target: "/v1/catalog/deregister",
-            text: #"{"Datacenter": "dc1", "Node": "none", "ServiceID": "s", "CheckID": "c", "Token": ""}"#),
+            text: #"{"Datacenter": "dc1", "Node": "none", "ServiceID": "s", "CheckID": "c", "Token": ""}"#
+        ),
         Document(
-            target: "/v1/session/create", takes: ["LockDelay": anything, "": ["object"]],
+            target: "/v1/session/create",
+            takes: ["LockDelay": anything, "": ["object"]],
             text: """
                 {"LockDelay": "15s", "Name": "n", "Node": "node1", "Checks": ["serfHealth"], "NodeChecks": ["serfHealth"],
                  "ServiceChecks": [], "Behavior": "release", "TTL": "30s"}
-                """),
+                """
+        ),
         Document(
-            target: "/v1/txn", refusal: "Failed to parse body: ", takes: ["Interval": time, "Definition": ["object"]],
+            target: "/v1/txn",
+            refusal: "Failed to parse body: ",
+            takes: ["Interval": time, "Definition": ["object"]],
             text: """
                 [{"KV": {"Verb": "set", "Key": "k", "Value": "dg==", "Flags": 1, "Index": 1, "Session": ""}},
                  {"Node": {"Verb": "set", "Node": {"Node": "n", "Address": "1.2.3.4", "Meta": {"k": "v"}}}},
                  {"Service": {"Verb": "set", "Node": "n", "Service": {"ID": "s", "Service": "s", "Port": 1, "Tags": ["a"]}}},
                  {"Check": {"Verb": "set", "Check": {"Node": "n", "CheckID": "c", "Name": "c", "Status": "passing",
                    "Definition": {"Interval": "10s"}}}}]
-                """),
+                """
+        ),
     ]
 
     private static let kinds = [
-        "null": "null", "bool": "true", "number": "1.5", "string": "\"x\"", "array": "[true]", "object": "{\"x\":1}",
-    ]
-    private static let words = [
-        "json: cannot unmarshal ", "json: unknown field ", "time: ", "strconv.", "illegal base64", "invalid character",
+        "null": "null",
+        "bool": "true",
+        "number": "1.5",
+        "string": "\"x\"",
+        "array": "[true]",
+        "object": "{\"x\":1}",
     ]
 
-    @Test(arguments: documents) func wrongKind_isRefusedInConsulsWords_atEveryField(_ document: Document) throws {
+    private static let words = [
+        "json: cannot unmarshal ",
+        "json: unknown field ",
+        "time: ",
+        "strconv.",
+        "illegal base64",
+        "invalid character",
+    ]
+
+    @Test(arguments: documents)
+    func wrongKind_isRefusedInConsulsWords_atEveryField(_ document: Document) throws {
         let world = try TestWorld()
         _ = world.text("PUT", "/v1/agent/check/register", #"{"ID": "t", "Name": "t", "TTL": "10s"}"#)
         let json = try JSONParser.parse(Array(document.text.utf8), .whole)
         let whole = world.text("PUT", document.target, document.text)
         expectEqual(whole.status, 200, "\(whole)")
+
         for (number, place) in json.places.enumerated() {
             for (kind, text) in Self.kinds.sorted(by: { $0.key < $1.key }) {
                 var left = number
@@ -105,12 +136,15 @@ struct WrongShapeTests {
                     expect(world.hangUps[id] != nil, "\(place) as \(kind) is not answered")
                     continue
                 }
+
                 let answer = (status: response.status.code, text: response.text)
                 let takes =
                     kind == "null" || kind == place.kind && kind != "object" && kind != "array" && kind != "number"
                     || document.takes[place.name]?.contains(kind) ?? false
                 expect(!answer.text.contains("Optional("), "\(place) \(kind): \(answer)")
+
                 guard !takes else { continue }
+
                 let isInWords = Self.words.contains { answer.text.hasPrefix(document.refusal + $0) }
                 expectEqual(answer.status, 400, "\(place) as \(kind): \(answer)")
                 expect(isInWords, "\(place) as \(kind): \(answer)")
@@ -126,15 +160,18 @@ struct WrongShapeTests {
                 let answer = world.send("PUT", document.target, body: Array(bytes[..<end]))
                 let text = answer.text
                 expectEqual(answer.status, .badRequest, "\(document.target) \(end): \(text)")
-                expectEqual(text, document.refusal + "unexpected EOF", "\(document.target) \(end): \(text)")
+                expectEqual(
+                    text,
+                    document.refusal + "unexpected EOF",
+                    "\(document.target) \(end): \(text)"
+                )
             }
         }
     }
 
     /// Without ACLs a token's document is not looked at; an event's payload is any bytes.
-    @Test(arguments: ["null", "[]", "{\"Token\":1}", "{", "\u{0}", "x"]) func bodiesThatNobodyDecodes_areTakenAsTheyAre(
-        _ body: String
-    ) throws {
+    @Test(arguments: ["null", "[]", "{\"Token\":1}", "{", "\u{0}", "x"])
+    func bodiesThatNobodyDecodes_areTakenAsTheyAre(_ body: String) throws {
         let world = try TestWorld()
         expect(world.text("PUT", "/v1/agent/token/default", body) == (401, "ACL support disabled"))
         world.write("/v1/event/fire/e", body)

@@ -18,10 +18,14 @@ final class TestPrimaryMesh: PrimaryMesh {
         completed(.failure(.noPathToDatacenter))
     }
 
-    func readFederationStates(_ completed: @escaping Completion<[FederationState]>) { completed(federationStates) }
+    func readFederationStates(_ completed: @escaping Completion<[FederationState]>) {
+        completed(federationStates)
+    }
 
     func write(_ state: FederationState, _ completed: @escaping Completion<Void>) {
-        if let refusal { return completed(.failure(refusal)) }
+        if let refusal {
+            return completed(.failure(refusal))
+        }
         written.append(state)
         completed(.success(()))
     }

@@ -14,7 +14,10 @@ struct CanaryTests {
         let name: String
         var testDescription: String { "\(sabotage) is noticed by: \(name)" }
 
-        init<Law: Invariant & SendableMetatype>(_ sabotage: Sabotage, _ law: @escaping @Sendable () -> Law) {
+        init<Law: Invariant & SendableMetatype>(
+            _ sabotage: Sabotage,
+            _ law: @escaping @Sendable () -> Law
+        ) {
             self.sabotage = sabotage
             watch = { InvariantWatch([law()]) }
             name = Law.name
@@ -22,12 +25,16 @@ struct CanaryTests {
     }
 
     static let cases = [
-        Case(.forgedVotes) { OneLeaderATerm() }, Case(.doubleVotes) { OneLeaderATerm() },
-        Case(.forgetfulDisks) { CommittedEntriesStay() }, Case(.skippedApplies) { ServerStatesAgree() },
-        Case(.doubleApplies) { AppliesInOrder() }, Case(.sharedLocks) { LockHeldByOne() },
+        Case(.forgedVotes) { OneLeaderATerm() },
+        Case(.doubleVotes) { OneLeaderATerm() },
+        Case(.forgetfulDisks) { CommittedEntriesStay() },
+        Case(.skippedApplies) { ServerStatesAgree() },
+        Case(.doubleApplies) { AppliesInOrder() },
+        Case(.sharedLocks) { LockHeldByOne() },
     ]
 
-    @Test(arguments: cases) func plantedBug_isNoticed(_ canary: Case) {
+    @Test(arguments: cases)
+    func plantedBug_isNoticed(_ canary: Case) {
         for seed in 0..<40 as Range<UInt64> {
             // Newer servers ask before an election, which hides some of the bugs.
             var run = ChaosRun(servers: 3, seed: seed, release: .v1_16, invariants: canary.watch())
@@ -37,16 +44,23 @@ struct CanaryTests {
             expectEqual(violation.name, canary.name)
             return
         }
+
         Issue.record("forty runs went by and \(canary.name) noticed nothing of \(canary.sabotage)")
     }
 
-    @Test func everySabotage_hasItsChecker() { expectEqual(Set(Self.cases.map(\.sabotage)), Set(Sabotage.allCases)) }
+    @Test func everySabotage_hasItsChecker() {
+        expectEqual(Set(Self.cases.map(\.sabotage)), Set(Sabotage.allCases))
+    }
 
     @Test func staleConsistentReads_areNoticed() {
         let isNoticed = (0..<20 as Range<UInt64>).contains { seed in
             var run = ChaosRun(
-                servers: 3, seed: seed, invariants: InvariantWatch([ConsistentReadsAreFresh()]),
-                staleReads: [.consistent])
+                servers: 3,
+                seed: seed,
+                invariants: InvariantWatch([ConsistentReadsAreFresh()]),
+                staleReads: [.consistent]
+            )
+
             _ = run.run()
             return run.lab.invariants.violation?.name == ConsistentReadsAreFresh.name
         }
@@ -56,7 +70,12 @@ struct CanaryTests {
     @Test func defaultReadsThatGoBack_areNoticed() {
         let isNoticed = (0..<40 as Range<UInt64>).contains { seed in
             var run = ChaosRun(
-                servers: 3, seed: seed, invariants: InvariantWatch([DefaultReadsNeverGoBack()]), staleReads: [.plain])
+                servers: 3,
+                seed: seed,
+                invariants: InvariantWatch([DefaultReadsNeverGoBack()]),
+                staleReads: [.plain]
+            )
+
             _ = run.run()
             return run.lab.invariants.violation?.name == DefaultReadsNeverGoBack.name
         }
@@ -66,7 +85,12 @@ struct CanaryTests {
     @Test func staleReads_areNotLinearizable() {
         let isNoticed = (0..<20 as Range<UInt64>).contains { seed in
             var run = ChaosRun(
-                servers: 3, seed: seed, invariants: InvariantWatch([]), staleReads: [.plain, .consistent])
+                servers: 3,
+                seed: seed,
+                invariants: InvariantWatch([]),
+                staleReads: [.plain, .consistent]
+            )
+
             return run.run()?.contains("not linearizable") == true
         }
         expect(isNoticed)

@@ -24,9 +24,12 @@ struct DistributionTests {
         var testDescription: String { "\(event.name), raft_multiplier \(multiplier)" }
     }
 
-    static let runs = MeasuredEvent.all.flatMap { event in event.multipliers.map { Run(event: event, multiplier: $0) } }
+    static let runs = MeasuredEvent.all.flatMap { event in
+        event.multipliers.map { Run(event: event, multiplier: $0) }
+    }
 
-    @Test(arguments: runs) func times_areThoseOfRealClusters(_ run: Run) {
+    @Test(arguments: runs)
+    func times_areThoseOfRealClusters(_ run: Run) {
         let samples = run.event.samples(seeds: Self.seeds(for: run.event), multiplier: run.multiplier)
         var rows: [String] = []
         for id in samples.keys.sorted() {
@@ -35,7 +38,10 @@ struct DistributionTests {
             rows.append(comparison.row)
             FactsFile.expect(id, comparison.isRight, comparison.row)
         }
+
         expect(!rows.isEmpty, "nothing was timed of \(run.event.name)")
-        if Effort.isHigh { print(([TimeComparison.heading] + rows).joined(separator: "\n")) }
+        if Effort.isHigh {
+            print(([TimeComparison.heading] + rows).joined(separator: "\n"))
+        }
     }
 }

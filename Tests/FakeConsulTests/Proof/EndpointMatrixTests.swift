@@ -12,11 +12,13 @@ struct EndpointMatrixTests {
         "noquorum/client", "stepdown/exleader", "allservers/client",
     ]
 
-    @Test(arguments: places) func answers_areThoseOfARealAgent(_ place: String) {
+    @Test(arguments: places)
+    func answers_areThoseOfARealAgent(_ place: String) {
         check(place, withACLs: false, atLeast: 15)
     }
 
-    @Test(arguments: places) func answers_areThoseOfARealAgent_whereAccessIsControlled(_ place: String) {
+    @Test(arguments: places)
+    func answers_areThoseOfARealAgent_whereAccessIsControlled(_ place: String) {
         check(place, withACLs: true, atLeast: 5)
     }
 
@@ -25,12 +27,22 @@ struct EndpointMatrixTests {
         let scene = MatrixScene(place, in: matrix, withACLs: withACLs)
         let rows = matrix.rows.filter { $0.needsACLs == withACLs && $0.cells[place] != nil }
         expectGreaterThan(rows.count, count)
+
         // All at once, as they were asked when this was recorded; what changes an agent's own state comes last, as it
         // makes all that comes after it wait.
         var answers: [Int: Answer] = [:]
-        let isLate = { (row: EndpointMatrix.Row) in row.method == "PUT" && row.target.hasPrefix("/v1/agent/") }
-        for (number, row) in rows.enumerated() where !isLate(row) { scene.ask(row) { answers[number] = $0 } }
-        for (number, row) in rows.enumerated() where isLate(row) { scene.ask(row) { answers[number] = $0 } }
+        let isLate = { (row: EndpointMatrix.Row) in
+            row.method == "PUT" && row.target.hasPrefix("/v1/agent/")
+        }
+
+        for (number, row) in rows.enumerated() where !isLate(row) {
+            scene.ask(row) { answers[number] = $0 }
+        }
+
+        for (number, row) in rows.enumerated() where isLate(row) {
+            scene.ask(row) { answers[number] = $0 }
+        }
+
         scene.lab.run(for: .seconds(310))
         for (number, row) in rows.enumerated() {
             guard let cell = row.cells[place] else { continue }

@@ -11,6 +11,7 @@ struct HealthyDayTests {
     @Test func hourOfAHealthyCluster_isCheap_andLeavesItAsItWas() throws {
         let lab = ClusterLab(clients: 100, seed: 1)
         lab.settle()
+
         // Until every agent has sent its network coordinate.
         lab.run(for: .seconds(60))
         let leader = try require(lab.leader)
@@ -23,9 +24,11 @@ struct HealthyDayTests {
         expect(lab.allSeeAllAlive)
         expect(lab.hasConverged)
         expectEqual(lab.applied(leader), applied, "nothing was to be written")
+
         if Effort.isHigh {
             print("an hour: \(seconds) s of processor time, \(lab.cluster.trace.recorded - lines) lines of trace")
         }
+
         // In debug, on any machine; in release it is a twentieth of that.
         expectLessThan(seconds, 10, "\(seconds) s")
     }

@@ -7,7 +7,8 @@ import Testing
 
 /// Same seed, same calls: the same run, to the last event.
 struct SameSeedTests {
-    @Test(arguments: [1, 2, 3, 4] as [UInt64]) func sameSeed_givesTheSameTrace(seed: UInt64) {
+    @Test(arguments: [1, 2, 3, 4] as [UInt64])
+    func sameSeed_givesTheSameTrace(seed: UInt64) {
         func hash() -> String {
             var run = ChaosRun(servers: seed % 2 == 0 ? 5 : 3, seed: seed)
             _ = run.run()
@@ -29,8 +30,14 @@ struct SameSeedTests {
     @Test func sameSeed_givesTheSameTrace_throughTheShell() async throws {
         func hash() async throws -> String {
             let consul = try await FakeConsul.start(
-                configuration: #"{"simulation": {"servers": 3, "paused": true}}"#, seed: 5)
-            for number in 0..<5 { await consul.kv.put("key-\(number)", "value") }
+                configuration: #"{"simulation": {"servers": 3, "paused": true}}"#,
+                seed: 5
+            )
+
+            for number in 0..<5 {
+                await consul.kv.put("key-\(number)", "value")
+            }
+
             try await consul.inject(.crash(.leader))
             await consul.advance(by: .seconds(30))
             await consul.healAll()
@@ -39,6 +46,7 @@ struct SameSeedTests {
             await consul.stop()
             return hash
         }
+
         let first = try await hash()
         try await expectEqual(hash(), first)
     }

@@ -10,16 +10,25 @@ struct TenFactsTests {
     private static let noLeader = "No cluster leader"
     private static let notTracked = "Raft leader not found in server lookup mapping"
 
-    private func settled(multiplier: Int = 1, clients: Int = 1, seed: UInt64 = 3, json: String = "") -> ClusterLab {
+    private func settled(
+        multiplier: Int = 1,
+        clients: Int = 1,
+        seed: UInt64 = 3,
+        json: String = ""
+    ) -> ClusterLab {
         let lab = ClusterLab(clients: clients, multiplier: multiplier, seed: seed, json: json)
         lab.settle()
         return lab
     }
 
-    private func follower(of lab: ClusterLab) -> Int { lab.servers.first { $0 != lab.leader } ?? 0 }
+    private func follower(of lab: ClusterLab) -> Int {
+        lab.servers.first { $0 != lab.leader } ?? 0
+    }
 
     private func crashAll(but kept: Int, in lab: ClusterLab) {
-        for server in lab.servers where server != kept { lab.crash(server) }
+        for server in lab.servers where server != kept {
+            lab.crash(server)
+        }
     }
 
     /// With a multiplier of ten gossip is long done when Raft's timer fires, so that all three phases show.
@@ -31,26 +40,35 @@ struct TenFactsTests {
         let own = lab.cluster.agents[follower].identity.address
         lab.crash(leader)
         lab.run(for: .milliseconds(100))
+
         // A: Raft believes, TCP refuses.
         expectEqual(lab.ask("GET", "/v1/status/leader", at: follower).text, "\"\(address)\"")
         let refused = lab.ask("GET", "/v1/kv/x", at: follower)
         expectEqual(
             refused.text,
             "rpc error getting client: failed to get conn: dial tcp \(own):0->\(address): "
-                + "connect: connection refused")
+                + "connect: connection refused"
+        )
         expectEqual(refused.status, 500)
         expectLessThan(refused.seconds, 0.05)
+
         // B: gossip has removed the server; 1.16.4 does not try that again.
         lab.wait(.seconds(12)) { lab.isLost(leader, for: follower) }
         expectEqual(lab.ask("GET", "/v1/status/leader", at: follower).text, "\"\(address)\"")
+
         let untracked = lab.ask("GET", "/v1/kv/x", at: follower)
         expectEqual(untracked.text, Self.notTracked)
         expectEqual(untracked.status, 500, "\(untracked.text)")
         expectLessThan(untracked.seconds, 0.05, "\(untracked.text)")
+
         // C: Raft knows that there is none. Alone, the follower cannot elect one.
-        for server in lab.servers where server != leader && server != follower { lab.crash(server) }
+        for server in lab.servers where server != leader && server != follower {
+            lab.crash(server)
+        }
+
         lab.wait(.seconds(60)) { lab.leader(seenBy: follower) == nil }
         expectEqual(lab.ask("GET", "/v1/status/leader", at: follower).text, "\"\"")
+
         let held = lab.ask("GET", "/v1/kv/x", at: follower)
         expectGreaterThan(held.seconds, 5)
         expectEqual(held.text, Self.noLeader)
@@ -66,11 +84,13 @@ struct TenFactsTests {
         expectEqual(early.status, 200)
         expectEqual(early.header("X-Consul-Knownleader"), "false")
         expectLessThan(early.seconds, 0.05)
+
         lab.run(for: .seconds(5))
         let late = lab.ask("GET", "/v1/kv/x?stale", at: leader)
         let contacts = [early, late].map { $0.header("X-Consul-Lastcontact").flatMap { Int($0) } ?? 0 }
         expect(contacts[0], isIn: 2_000...3_000, "\(contacts)")
         expectGreaterThan(contacts[1], contacts[0] + 4_500, "\(contacts)")
+
         // Alone after a restart: it has heard of no leader since its start.
         lab.crash(leader)
         lab.restart(leader)
@@ -87,10 +107,12 @@ struct TenFactsTests {
         let survivor = follower(of: lab)
         crashAll(but: survivor, in: lab)
         lab.run(for: .seconds(25))
+
         for server in lab.servers where server != survivor {
             expectEqual(lab.status(of: server, seenBy: survivor), .failed)
             expectEqual(lab.serfHealth(of: server, at: survivor), .passing)
         }
+
         let checks = lab.ask("GET", "/v1/health/state/critical?stale", at: survivor)
         expectEqual(checks.status, 200, "\(checks.text)")
         expectEqual(checks.text, "[]", "\(checks.text)")
@@ -117,6 +139,7 @@ struct TenFactsTests {
         other.world.send("GET", "/v1/kv/x", at: asked) { answer = Answer($0, after: other.now - start) }
         other.run(for: .seconds(3))
         expectNil(answer)
+
         other.thaw(frozen)
         other.run(for: .seconds(8))
         expect(answer?.response != nil)
@@ -129,16 +152,23 @@ struct TenFactsTests {
         let second = try require(lab.servers.first { $0 != leader && $0 != first })
         lab.crash(first)
         let removed = lab.wait(.seconds(25)) { lab.status(of: first, seenBy: leader) == .left }
-        expectEqual(removed.map { $0 > .seconds(5) && $0 < .seconds(17) }, true, "\(String(describing: removed))")
+        expectEqual(
+            removed.map { $0 > .seconds(5) && $0 < .seconds(17) },
+            true,
+            "\(String(describing: removed))"
+        )
         expect(!lab.isInCatalog(first, at: leader))
         expectEqual(lab.cluster.agents[leader].server?.raft.membership.latest.servers.count, 2)
+
         lab.crash(second)
         lab.run(for: .seconds(5))
         expectNil(lab.leader(seenBy: leader))
+
         // The one that was removed is no voter any more: its return does not help.
         lab.restart(first)
         lab.run(for: .seconds(30))
         expectNil(lab.leader(seenBy: leader))
+
         lab.restart(second)
         expect(lab.wait(.seconds(30)) { lab.leader(seenBy: leader) != nil } != nil)
     }
@@ -153,8 +183,13 @@ struct TenFactsTests {
         lab.run(for: .seconds(5))
         expectEqual(lab.status(of: server, seenBy: leader), .alive)
         expect(!lab.isVoter(server))
+
         let rest = lab.wait(.seconds(20)) { lab.isVoter(server) }
-        expectEqual(rest.map { $0 > .seconds(5) && $0 < .seconds(13) }, true, "\(String(describing: rest)) after 5 s")
+        expectEqual(
+            rest.map { $0 > .seconds(5) && $0 < .seconds(13) },
+            true,
+            "\(String(describing: rest)) after 5 s"
+        )
     }
 
     @Test func fact7_sessions_endAtTwiceTheirTTL_andLocksHaveADelay() throws {
@@ -164,22 +199,34 @@ struct TenFactsTests {
             let answer = lab.ask("PUT", "/v1/session/create", #"{"TTL":"\#(ttl)"}"#, at: agent).text
             return String(answer.split(separator: "\"")[3])
         }
+
         func acquire(_ session: String) -> Bool {
             lab.ask("PUT", "/v1/kv/lock?acquire=\(session)", at: agent).text.hasPrefix("true")
         }
-        let (holder, rival) = (session("10s"), session("60s"))
+
+        let holder = session("10s")
+        let rival = session("60s")
         expect(acquire(holder))
+
         let ended = lab.wait(.seconds(30)) { lab.cluster.agents[0].server?.store.sessions[holder] == nil }
-        expectEqual(ended.map { $0 > .seconds(19.9) && $0 < .seconds(20.1) }, true, "\(String(describing: ended))")
+        expectEqual(
+            ended.map { $0 > .seconds(19.9) && $0 < .seconds(20.1) },
+            true,
+            "\(String(describing: ended))"
+        )
         expect(!acquire(rival))
+
         lab.run(for: .seconds(14.5))
         expect(!acquire(rival))
+
         lab.run(for: .seconds(0.6))
         expect(acquire(rival))
+
         // After an explicit release there is no delay.
         _ = lab.ask("PUT", "/v1/kv/lock?release=\(rival)", at: agent)
         let third = session("60s")
         expect(acquire(third))
+
         // After an explicit destroy there is.
         _ = lab.ask("PUT", "/v1/session/destroy/\(third)", at: agent)
         expect(!acquire(rival))
@@ -191,6 +238,7 @@ struct TenFactsTests {
         let survivor = follower(of: lab)
         crashAll(but: survivor, in: lab)
         lab.run(for: .seconds(15))
+
         // The call synchronises before it answers, and holds the local state's lock while its write is held: 11.0 s
         // were measured, and more for what comes behind it.
         var first: Answer?
@@ -202,10 +250,25 @@ struct TenFactsTests {
         let services = lab.ask("GET", "/v1/agent/services", at: agent)
         expectEqual(services.status, 200, "\(services.seconds)")
         expectGreaterThan(services.seconds, 1, "\(services.seconds)")
-        expectEqual(first.map { $0.status == 200 && (7...21).contains($0.seconds) }, true, "\(first?.seconds ?? 0)")
-        let second = lab.ask("PUT", "/v1/agent/service/register", #"{"Name":"api"}"#, at: agent, within: .seconds(90))
+        expectEqual(
+            first.map { $0.status == 200 && (7...21).contains($0.seconds) },
+            true,
+            "\(first?.seconds ?? 0)"
+        )
+
+        let second = lab.ask(
+            "PUT",
+            "/v1/agent/service/register",
+            #"{"Name":"api"}"#,
+            at: agent,
+            within: .seconds(90)
+        )
         expectEqual(second.status, 200, "\(second.status)")
-        for server in lab.servers where server != survivor { lab.restart(server) }
+
+        for server in lab.servers where server != survivor {
+            lab.restart(server)
+        }
+
         lab.wait(.seconds(30), every: .milliseconds(10)) { lab.allAgree }
         let leader = try require(lab.leader)
         let visible = lab.wait(.seconds(20), every: .milliseconds(10)) {
@@ -221,14 +284,21 @@ struct TenFactsTests {
         let healthy = lab.ask("GET", "/v1/operator/autopilot/health", at: follower)
         expectEqual(healthy.status, 200, "\(healthy.text)")
         expect(healthy.text, contains: "\"Healthy\":true", "\(healthy.text)")
+
         lab.crash(leader)
         let survivors = lab.servers.filter { $0 != leader }
         lab.wait(.seconds(30), every: .milliseconds(1)) { lab.agreedLeader(of: survivors) != nil }
         let fresh = lab.ask("GET", "/v1/operator/autopilot/health", at: follower)
         expectEqual(fresh.status, 429, "\(fresh.status)")
+
         // 1.10 said `"Servers":null` at first; in 1.16 autopilot of each server looks, whoever leads
         // (agent/consul/server.go).
-        expect(fresh.text, hasPrefix: #"{"Healthy":false,"FailureTolerance":0,"Servers":[{"#, "\(fresh.text)")
+        expect(
+            fresh.text,
+            hasPrefix: #"{"Healthy":false,"FailureTolerance":0,"Servers":[{"#,
+            "\(fresh.text)"
+        )
+
         lab.run(for: .seconds(5))
         let unhealthy = lab.ask("GET", "/v1/operator/autopilot/health", at: follower)
         expectEqual(unhealthy.status, 429, "\(unhealthy.text)")
@@ -241,22 +311,28 @@ struct TenFactsTests {
         let lab = settled(json: #""telemetry": {"prometheus_retention_time": "1h", "disable_hostname": true}"#)
         let leader = try require(lab.leader)
         lab.run(for: .seconds(15))
+
         func gauge(_ agent: Int) -> String? {
             let text = lab.ask("GET", "/v1/agent/metrics?format=prometheus", at: agent).text
             let line = text.split(separator: "\n").first { $0.hasPrefix("consul_autopilot_healthy ") }
             return line.map { String($0.dropFirst("consul_autopilot_healthy ".count)) }
         }
+
         expectEqual(gauge(leader), "1")
         expectEqual(gauge(follower(of: lab)), "1")
         expectNil(gauge(lab.clients.lowerBound))
+
         crashAll(but: leader, in: lab)
         lab.run(for: .seconds(15))
         expectNil(lab.leader(seenBy: leader))
         expectEqual(gauge(leader), "0")
+
         let plain = settled()
         let refused = plain.ask("GET", "/v1/agent/metrics?format=prometheus", at: 0)
         expect(refused.text.isEmpty)
         expectEqual(
-            refused.header("X-Consul-Reason"), "Prometheus is not enabled since its retention time is not positive")
+            refused.header("X-Consul-Reason"),
+            "Prometheus is not enabled since its retention time is not positive"
+        )
     }
 }

@@ -17,17 +17,28 @@ struct CheckpointTests {
             (name: $0, settings: #""server":true,"bootstrap_expect":3,"# + settings)
         }
         let defined = #""services":[{"name":"kept"},{"name":"removed"},{"name":"replaced","port":1}],"#
-        let agents = servers + [(name: "c1", settings: defined + settings), (name: "c2", settings: settings)]
+        let agents =
+            servers + [
+                (name: "c1", settings: defined + settings),
+                (name: "c2", settings: settings),
+            ]
+
         for plan in try WorldPlan.deployed(agents).agents {
             var process = PeerHello()
-            (process.name, process.datacenter, process.federation) = (plan.name, "dc1", "dc1")
+            process.name = plan.name
+            process.datacenter = "dc1"
+            process.federation = "dc1"
             let agent = TestWorld(WorldPlan(agents: [plan], seed: 1)).cluster.agents[0]
-            try world.change { try $0.take(.joined(process: process, [AgentRecord(withoutDataOf: agent)])) }
+            try world.change {
+                try $0.take(.joined(process: process, [AgentRecord(withoutDataOf: agent)]))
+            }
         }
+
         world.advance(by: .seconds(90))
     }
 
-    @discardableResult private func checkpoint() throws -> Checkpoint {
+    @discardableResult
+    private func checkpoint() throws -> Checkpoint {
         try require(world.change { try $0.takeCheckpoint() })
     }
 
@@ -39,8 +50,12 @@ struct CheckpointTests {
         }
     }
 
-    @discardableResult private func ask(_ method: String, _ target: String, _ body: String = "") -> String {
-        world.answer(to: world.submit(method, target, body, at: "c1"), within: .seconds(5))?.response.text ?? "nothing"
+    @discardableResult
+    private func ask(_ method: String, _ target: String, _ body: String = "") -> String {
+        world.answer(
+            to: world.submit(method, target, body, at: "c1"),
+            within: .seconds(5)
+        )?.response.text ?? "nothing"
     }
 
     private func session(_ body: String) -> String {
@@ -50,7 +65,12 @@ struct CheckpointTests {
     private func fill() {
         world.setTarget(address: "127.0.0.9", status: 200)
         let checks = #"[{"TTL":"1h"},{"HTTP":"http://127.0.0.9/","Interval":"5s"},{"AliasService":"kept"}]"#
-        ask("PUT", "/v1/agent/service/register", #"{"Name":"web","Checks":\#(checks),"Connect":{"SidecarService":{}}}"#)
+        ask(
+            "PUT",
+            "/v1/agent/service/register",
+            #"{"Name":"web","Checks":\#(checks),"Connect":{"SidecarService":{}}}"#
+        )
+
         ask("PUT", "/v1/config", #"{"Kind":"service-defaults","Name":"web","Protocol":"http"}"#)
         ask("PUT", "/v1/agent/check/warn/service:web:1?note=busy")
         ask("PUT", "/v1/agent/service/maintenance/kept?enable=true")
@@ -68,14 +88,22 @@ struct CheckpointTests {
             "agent/services", "agent/checks", "agent/members", "event/list", "health/state/any", "session/list",
             "catalog/node/c1", "catalog/nodes", "kv/?recurse", "status/leader", "connect/ca/roots",
         ]
+
         let before = targets.map { ask("GET", "/v1/" + $0) }
-        let (term, logged) = (world.leader?.server?.raft.term, world["c1"].log.count)
-        let stable = { world.leader?.server.map { world.cluster.autopilotState(of: $0).servers.map(\.stableSince) } }
+        let term = world.leader?.server?.raft.term
+        let logged = world["c1"].log.count
+        let stable = {
+            world.leader?.server.map { world.cluster.autopilotState(of: $0).servers.map(\.stableSince) }
+        }
         let since = stable()
         try checkpoint()
         expectEqual(world["c1"].log.count, logged)
+
         try pass(seconds: 30)
-        for (target, answer) in zip(targets, before) { expectEqual(ask("GET", "/v1/" + target), answer, target) }
+        for (target, answer) in zip(targets, before) {
+            expectEqual(ask("GET", "/v1/" + target), answer, target)
+        }
+
         expectEqual(world.leader?.server?.raft.term, term)
         expectEqual(stable(), since)
     }
@@ -85,13 +113,16 @@ struct CheckpointTests {
         fill()
         let index = try require(world.leader?.server?.store.appliedIndex)
         let health = world.submit("GET", "/v1/health/service/web?index=\(index)&wait=32s", at: "c2")
-        let key = world.submit("GET", "/v1/kv/lock?index=\(index)", at: "c2"), begin = world.now
+        let key = world.submit("GET", "/v1/kv/lock?index=\(index)", at: "c2")
+        let begin = world.now
         world.advance(by: .seconds(1))
         try pass(seconds: 30)
         expect(world.isWaiting(health))
         expect(world.isWaiting(key))
+
         ask("PUT", "/v1/kv/lock", "new")
         expectEqual(world.answer(to: key, within: .seconds(1))?.response.status, .ok)
+
         try pass(seconds: 6)
         try expectAtMost(require(world.answers[health]).at - begin, .milliseconds(34_100))
     }
@@ -100,24 +131,30 @@ struct CheckpointTests {
         try start()
         let check = #"{"TTL":"12s","Status":"passing","DeregisterCriticalServiceAfter":"1m"}"#
         ask("PUT", "/v1/agent/service/register", #"{"Name":"web","Check":\#(check)}"#)
-        let (first, second) = (session(#"{"TTL":"10s","LockDelay":"15s"}"#), session("{}"))
+        let first = session(#"{"TTL":"10s","LockDelay":"15s"}"#)
+        let second = session("{}")
         ask("PUT", "/v1/kv/lock?acquire=" + first)
         ask("PUT", "/v1/kv/gone", "x")
         ask("DELETE", "/v1/kv/gone")
         let status = { world["c1"].local.state.check("service:web")?.status }
         try pass(seconds: 9)
         expectEqual(status(), .passing)
+
         try pass(seconds: 9)
         expectEqual(status(), .critical)
         expect(ask("GET", "/v1/session/list").contains(first))
+
         try pass(seconds: 15)
         expect(!ask("GET", "/v1/session/list").contains(first))
         expectEqual(ask("PUT", "/v1/kv/lock?acquire=" + second), "false")
+
         try pass(seconds: 3)
         expectEqual(ask("PUT", "/v1/kv/lock?acquire=" + second), "true")
+
         try pass(seconds: 80, step: 10)
         expectEqual(status(), nil)
         expectEqual(world.leader?.server?.store.kv.tombstones.isEmpty, false)
+
         try pass(seconds: 840, step: 120)
         expectEqual(world.leader?.server?.store.kv.tombstones.isEmpty, true)
     }
@@ -129,10 +166,14 @@ struct CheckpointTests {
         let status = { world.cluster.memberStatus(of: world["c2"], seenBy: world["s1"]) }
         try pass(seconds: 2, step: 1)
         expectEqual(status(), .alive)
+
         try pass(seconds: 15)
         expectEqual(status(), .failed)
+
         var process = PeerHello()
-        (process.name, process.datacenter, process.federation) = ("c2", "dc1", "dc1")
+        process.name = "c2"
+        process.datacenter = "dc1"
+        process.federation = "dc1"
         try world.change { try $0.take(.joined(process: process, [record])) }
         expect(world.wait(.seconds(5)) { status() == .alive })
     }
@@ -142,10 +183,12 @@ struct CheckpointTests {
         let isTaken = { try world.change { try $0.takeCheckpoint() } != nil }
         let fault = try world.inject(.pause("c2"))
         expect(try !isTaken())
+
         world.undo(fault)
         let leader = try require(world.leader)
         world.change { $0.ended(leader.name) }
         expect(try !isTaken())
+
         world.advance(by: .seconds(60))
         expect(try isTaken())
     }
@@ -163,6 +206,7 @@ struct CheckpointTests {
         for name in ["default", "agent"] {
             ask("PUT", "/v1/agent/token/\(name)?token=\(Self.root)", #"{"Token":"\#(Self.root)"}"#)
         }
+
         fill()
         _ = world.submit("GET", "/v1/kv/lock?index=1000&wait=20s&token=\(Self.root)", at: "c2")
         world.advance(by: .seconds(1))
@@ -171,11 +215,13 @@ struct CheckpointTests {
         other.world.advance(by: saved.time - other.world.now)
         other.world.setTarget(address: "127.0.0.9", status: 200)
         try other.world.change { try $0.take(.checkpoint(saved)) }
+
         for one in [world, other.world] {
             expect(one.put("a", "1", at: "c1"))
             one.change { $0.ended(one.leader?.name ?? "") }
             one.advance(by: .seconds(60))
         }
+
         expectEqual(other.world.cluster.trace.hash, world.cluster.trace.hash)
         for bytes in [recorded.bytes, other.bytes] {
             expect(!String(decoding: bytes, as: UTF8.self).contains(Self.root))

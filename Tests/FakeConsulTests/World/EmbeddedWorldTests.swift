@@ -9,11 +9,19 @@ struct EmbeddedWorldTests {
     private let world: EmbeddedWorld
 
     init() throws {
-        world = EmbeddedWorld(WorldPlan(agents: [try .development("")], seed: 1), now: TestWorld.startTime)
+        world = EmbeddedWorld(
+            WorldPlan(agents: [try .development("")], seed: 1),
+            now: TestWorld.startTime
+        )
     }
 
     /// The status of the answer, or 0 if the connection broke; nil while there is no answer.
-    private func status(_ method: String, _ target: String, _ body: String = "", to agent: Int? = 0) -> () -> Int? {
+    private func status(
+        _ method: String,
+        _ target: String,
+        _ body: String = "",
+        to agent: Int? = 0
+    ) -> () -> Int? {
         var status: Int?
         world.send(TestWorld.request(method, target, body), to: agent) { status = $1?.status.code ?? 0 }
         return { status }
@@ -22,7 +30,10 @@ struct EmbeddedWorldTests {
     @Test func clients_actInTheOrderOfTheirTimes_betweenEvents() {
         let start = world.now
         var times: [Duration] = []
-        for seconds in [3, 1, 2] { world.after(.seconds(seconds)) { [world] in times.append(world.now - start) } }
+        for seconds in [3, 1, 2] {
+            world.after(.seconds(seconds)) { [world] in times.append(world.now - start) }
+        }
+
         expectNil(status("GET", "/v1/kv/a?index=9&wait=2s")())
         world.advance(by: .milliseconds(2_500))
         expectEqual(times, [.seconds(1), .seconds(2)])
@@ -41,6 +52,7 @@ struct EmbeddedWorldTests {
         expectEqual(status("PUT", "/v1/kv/a", "1")(), 200)
         let waiting = status("GET", "/v1/kv/absent?index=99")
         expectNil(waiting())
+
         let now = world.now
         expectEqual(status("POST", "/sim/v1/reset", to: nil)(), 200)
         expectEqual(waiting(), 0)
@@ -56,6 +68,7 @@ struct EmbeddedWorldTests {
         expectEqual(world.world.cluster.agents[0].streams.count, 1)
         expectEqual(status("PUT", "/v1/agent/service/register", #"{"Name":"web"}"#)(), 200)
         expectGreaterThan(pieces, 0)
+
         world.hangUp(reader)
         expect(world.world.cluster.agents[0].streams.isEmpty)
     }

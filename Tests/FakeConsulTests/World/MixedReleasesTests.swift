@@ -12,9 +12,12 @@ struct MixedReleasesTests {
     private static let ports = #"{"Name":"web","Ports":[{"Name":"http","Port":8080,"Default":true}]}"#
 
     /// Starts three servers and two client agents with 1.16, except for some with 1.22.
-    private func start(new: String = "", leader: String = "s2", seed: UInt64 = 1, _ settings: String = "") throws
-        -> TestWorld
-    {
+    private func start(
+        new: String = "",
+        leader: String = "s2",
+        seed: UInt64 = 1,
+        _ settings: String = ""
+    ) throws -> TestWorld {
         let versions = new.split(separator: " ").map { "\($0)=1.22" }.joined(separator: ",")
         let json = #"{\#(settings)"simulation":{"consul_version":"1.16","agent_versions":"\#(versions)"}}"#
         let world = try TestWorld(servers: 3, clients: 2, json: json, seed: seed)
@@ -23,15 +26,22 @@ struct MixedReleasesTests {
     }
 
     private func headerSize(at name: String, _ query: String = "", in world: TestWorld) throws -> Int? {
-        try world.json("GET", "/v1/config/service-defaults/web" + query, at: name)["MaxRequestHeadersKB"]?.integer
+        try world.json(
+            "GET",
+            "/v1/config/service-defaults/web" + query,
+            at: name
+        )["MaxRequestHeadersKB"]?.integer
     }
 
     @Test func setting_isLostForGood_underAnOldLeader() throws {
         let world = try start(new: "s1")
         expectEqual(world.send("PUT", "/v1/config", Self.defaults, at: "s1")?.text, "true")
         expectEqual(try headerSize(at: "s1", in: world), nil)
+
         try world.upgrade("all", to: .v1_22)
-        for name in Self.all { expectEqual(try headerSize(at: name, "?stale", in: world), nil, name) }
+        for name in Self.all {
+            expectEqual(try headerSize(at: name, "?stale", in: world), nil, name)
+        }
     }
 
     @Test func setting_isLost_atAnOldServerOnTheWay() throws {
@@ -39,34 +49,46 @@ struct MixedReleasesTests {
         world.use("s2", at: "c1")
         try world.json("PUT", "/v1/config", Self.defaults, at: "c1")
         expectEqual(try headerSize(at: "s1", in: world), nil)
+
         try world.json("PUT", "/v1/config", Self.defaults, at: "s1")
         expectEqual(try headerSize(at: "c1", in: world), nil)
+
         world.use("s1", at: "c1")
         expectEqual(try headerSize(at: "c1", in: world), 96)
     }
 
-    @Test(arguments: [true, false]) func setting_isGone_ifAnOldFollowerTookASnapshot(takesSnapshot: Bool) throws {
+    @Test(arguments: [true, false])
+    func setting_isGone_ifAnOldFollowerTookASnapshot(takesSnapshot: Bool) throws {
         let world = try start(new: "s1", leader: "s1")
         try world.json("PUT", "/v1/config", Self.defaults, at: "s1")
         world.advance(by: .seconds(1))
-        if takesSnapshot { expectEqual(world.send("GET", "/v1/snapshot?stale", at: "s2")?.status, 200) }
+
+        if takesSnapshot {
+            expectEqual(world.send("GET", "/v1/snapshot?stale", at: "s2")?.status, 200)
+        }
+
         try world.upgrade("all", to: .v1_22)
         expectEqual(try headerSize(at: "s3", "?stale", in: world), 96)
+
         try world.lead("s2")
         expectEqual(try headerSize(at: "s3", in: world), takesSnapshot ? nil : 96)
     }
 
-    @Test(arguments: ["s1", "s2"]) func templatedPolicies_needANewLeader_andANewAgent(leader: String) throws {
+    @Test(arguments: ["s1", "s2"])
+    func templatedPolicies_needANewLeader_andANewAgent(leader: String) throws {
         let acl = #""acl":{"enabled":true,"default_policy":"deny","tokens":{"initial_management":"root"}},"#
         let world = try start(new: "s1", leader: leader, acl)
         let body = #"{"TemplatedPolicies":[{"TemplateName":"builtin/service","TemplateVariables":{"Name":"web"}}]}"#
-        let token = try world.json("PUT", "/v1/acl/token?token=root", body, at: "s1"), isKept = leader == "s1"
+        let token = try world.json("PUT", "/v1/acl/token?token=root", body, at: "s1")
+        let isKept = leader == "s1"
         expectEqual(token["TemplatedPolicies"] != nil, isKept)
+
         world.advance(by: .seconds(1))
         world.use("s1", at: "c1")
         let target = "/v1/agent/service/register?token=" + token.text("SecretID")
         let statuses = { Self.all.map { world.send("PUT", target, #"{"Name":"web"}"#, at: $0)?.status } }
         expectEqual(statuses(), [isKept ? 200 : 403, 403, 403, 403, 403])
+
         try world.upgrade("all", to: .v1_22)
         expectEqual(statuses(), Self.all.map { _ in isKept ? 200 : 403 })
     }
@@ -74,16 +96,19 @@ struct MixedReleasesTests {
     @Test func namedPorts_arePortZero_untilNoOldServerIsOnTheWay() throws {
         let world = try start(new: "s1 c1")
         try world.json("PUT", "/v1/agent/service/register", Self.ports, at: "s1")
+
         func ports() throws -> [Int?] {
             try Self.all.map {
                 try world.json("GET", "/v1/catalog/service/web", at: $0).elements[0]["ServicePort"]?.integer
             }
         }
+
         expectEqual(try ports(), [0, 0, 0, 0, 0])
         try world.lead("s1")
         world.use("s2", at: "c1")
         world.use("s1", at: "c2")
         expectEqual(try ports(), [8080, 0, 0, 0, 0])
+
         try world.upgrade("all", to: .v1_22)
         expectEqual(try ports(), [8080, 8080, 8080, 8080, 8080])
     }
@@ -92,35 +117,52 @@ struct MixedReleasesTests {
         let world = try start(new: "s1")
         let exports = world.send("GET", "/v1/exported-services", at: "s1")
         expectEqual(exports?.status, 500)
-        expectEqual(exports?.text, "unknown service hashicorp.consul.internal.configentry.ConfigEntryService")
+        expectEqual(
+            exports?.text,
+            "unknown service hashicorp.consul.internal.configentry.ConfigEntryService"
+        )
         expectEqual(world.send("GET", "/v1/health/service/web?sg=a", at: "s1")?.text, "[]")
+
         let entry = #"{"Kind":"file-system-certificate","Name":"a","Certificate":"/c","PrivateKey":"/k"}"#
         expectEqual(
             world.send("PUT", "/v1/config", entry, at: "s1")?.text,
-            "rpc error making call: invalid config entry kind: file-system-certificate")
+            "rpc error making call: invalid config entry kind: file-system-certificate"
+        )
+
         try world.lead("s1")
         expectEqual(world.send("GET", "/v1/exported-services", at: "s1")?.status, 500)
         expectEqual(world.send("GET", "/v1/health/service/web?sg=a", at: "s1")?.status, 500)
     }
 
-    @Test(arguments: Effort.seeds(3)) func newServer_cannotWin_withTheVoteOfAnOldOne(seed: UInt64) throws {
+    @Test(arguments: Effort.seeds(3))
+    func newServer_cannotWin_withTheVoteOfAnOldOne(seed: UInt64) throws {
         let world = try start(new: "s1", seed: seed)
         let cut = try world.inject(.partition([["s3"]]))
-        for number in 0..<30 { expect(world.put("key\(number)", "x", at: "s2")) }
+        for number in 0..<30 {
+            expect(world.put("key\(number)", "x", at: "s2"))
+        }
+
         let crash = try world.inject(.crash("s2"))
         world.undo(cut)
         expect(!world.wait(.seconds(90)) { world.leader != nil })
+
         world.undo(crash)
         expect(world.wait { world.leader != nil })
     }
 
-    @Test(arguments: [("1.16", 3), ("1.22", 0)]) func rollback_keepsOnlyALogThatBeganAsBoltDB(born: String, keys: Int)
-        throws
-    {
+    @Test(arguments: [("1.16", 3), ("1.22", 0)])
+    func rollback_keepsOnlyALogThatBeganAsBoltDB(born: String, keys: Int) throws {
         let world = try TestWorld(json: #"{"simulation":{"consul_version":"\#(born)"}}"#)
-        let name = world.cluster.agents[0].name, all = Selector(stringLiteral: "all")
-        if born == "1.16" { try world.upgrade(all, to: .v1_22) }
-        for number in 0..<3 { expect(world.put("key\(number)", "x", at: name)) }
+        let name = world.cluster.agents[0].name
+        let all = Selector(stringLiteral: "all")
+        if born == "1.16" {
+            try world.upgrade(all, to: .v1_22)
+        }
+
+        for number in 0..<3 {
+            expect(world.put("key\(number)", "x", at: name))
+        }
+
         for release in [ConsulRelease.v1_16, .v1_22] {
             try world.upgrade(all, to: release)
             expectEqual(world.leader?.server?.store.kv.pairs.count, keys)
@@ -130,23 +172,40 @@ struct MixedReleasesTests {
     @Test func rollback_oneByOne_getsTheDataFromTheLeader_andSaysWhatIsLost() throws {
         let world = try TestWorld(servers: 3, json: #"{"simulation":{"consul_version":"1.22"}}"#)
         expect(world.put("color", "blue", at: "s1"))
+
         try world.json("PUT", "/v1/config", Self.defaults, at: "s1")
         world.advance(by: .seconds(1))
         let notes = try world.upgrade("all", to: .v1_16, down: .seconds(1))
-        expect(notes[0], hasPrefix: "Consul 1.16.4 cannot read `raft/wal`, so s1, s2, s3 will start", notes[0])
-        expect(notes[1], hasPrefix: "Some configuration entries have fields that Consul 1.16.4 doesn't know", notes[1])
-        for agent in world.cluster.serverAgents { expect(agent.server?.store.kv.pairs["color"] != nil, agent.name) }
+        expect(
+            notes[0],
+            hasPrefix: "Consul 1.16.4 cannot read `raft/wal`, so s1, s2, s3 will start",
+            notes[0]
+        )
+        expect(
+            notes[1],
+            hasPrefix: "Some configuration entries have fields that Consul 1.16.4 doesn't know",
+            notes[1]
+        )
+
+        for agent in world.cluster.serverAgents {
+            expect(agent.server?.store.kv.pairs["color"] != nil, agent.name)
+        }
     }
 
     @Test func blockingQueries_returnUnchanged_whenTheLeaderIsTerminated() throws {
         let world = try start()
         expect(world.put("color", "blue", at: "s2"))
+
         let index = try require(world.send("GET", "/v1/kv/color", at: "s2")?.header("X-Consul-Index"))
-        for name in ["c1", "c2"] { world.use("s1", at: name) }
+        for name in ["c1", "c2"] {
+            world.use("s1", at: name)
+        }
+
         let queries = Self.all.map { world.submit("GET", "/v1/kv/color?index=" + index, at: $0) }
         world.advance(by: .seconds(1))
         try world.inject(.upgrade("s2", to: .v1_22))
         world.advance(by: .milliseconds(10))
+
         for query in queries {
             expectEqual(world.answer(to: query)?.status, .ok)
             expectEqual(world.answer(to: query)?.headers[.consulIndex], index)
@@ -164,6 +223,7 @@ struct MixedReleasesTests {
     @Test func staleRead_isFromThePast_rightAfterAStart() throws {
         let world = try start()
         expect(world.put("color", "blue", at: "s2"))
+
         world.advance(by: .seconds(1))
         try world.inject(.restart("s1"))
         world.advance(by: .milliseconds(90))
@@ -171,6 +231,7 @@ struct MixedReleasesTests {
         expectEqual(early?.status, 404)
         expectEqual(early?.header("X-Consul-Index"), "1")
         expectEqual(early?.header("X-Consul-KnownLeader"), "true")
+
         world.advance(by: .seconds(1))
         expectEqual(world.send("GET", "/v1/kv/color?stale", at: "s1")?.status, 200)
     }
@@ -192,6 +253,7 @@ struct MixedReleasesTests {
             gap = max(gap, try require(world.send("PUT", "/v1/kv/a", "x", at: "s1")).after)
             world.advance(by: .milliseconds(200))
         }
+
         expectLessThan(gap, .milliseconds(500), "\(gap)")
         let answer = world.send("PUT", "/v1/kv/a", "x", at: "s2")
         expectEqual(answer?.text, "No cluster leader")
@@ -200,20 +262,32 @@ struct MixedReleasesTests {
 
     // MARK: The operator
 
-    @Test(arguments: Effort.seeds(3)) func upgrade_takesTheLeaderLast_andAlwaysHasOne(seed: UInt64) throws {
+    @Test(arguments: Effort.seeds(3))
+    func upgrade_takesTheLeaderLast_andAlwaysHasOne(seed: UInt64) throws {
         let world = try start(seed: seed)
         let id = try world.inject(.upgrade("all", to: .v1_22))
-        var order: [String] = [], waits: Set<String> = []
+        var order: [String] = []
+        var waits: Set<String> = []
         let isOver = world.wait(.seconds(300)) {
             order += Self.all.filter { world[$0].identity.release == .v1_22 && !order.contains($0) }
-            if let reason = world.cluster.faults[id]?.waitsFor { waits.insert(reason) }
+            if let reason = world.cluster.faults[id]?.waitsFor {
+                waits.insert(reason)
+            }
             return world.cluster.faults[id] == nil
         }
         expect(isOver)
         expectEqual(order, ["s1", "s3", "s2", "c1", "c2"])
-        expect(waits, contains: "s3, which has no vote yet (`Voter` in `operator raft list-peers`)", "\(waits)")
+        expect(
+            waits,
+            contains: "s3, which has no vote yet (`Voter` in `operator raft list-peers`)",
+            "\(waits)"
+        )
+
         let service = try world.json("GET", "/v1/catalog/service/consul", at: "c1")
-        expectEqual(service.elements.map { $0["ServiceMeta"]?.text("version") }, ["1.22.0", "1.22.0", "1.22.0"])
+        expectEqual(
+            service.elements.map { $0["ServiceMeta"]?.text("version") },
+            ["1.22.0", "1.22.0", "1.22.0"]
+        )
     }
 
     @Test func upgradeInAHurry_warns_andLosesTheQuorum() throws {
@@ -225,7 +299,8 @@ struct MixedReleasesTests {
             [
                 "s1 has no vote yet: wait for `Voter` in `operator raft list-peers` before the next",
                 "Without s3, the servers have no quorum",
-            ])
+            ]
+        )
     }
 
     @Test func undoneUpgrade_stops_butItsAgentComesBack() throws {
@@ -235,6 +310,7 @@ struct MixedReleasesTests {
         world.undo(id)
         world.advance(by: .seconds(1))
         expectEqual(world.cluster.links[world["s1"].machine], .running)
+
         world.advance(by: .seconds(300))
         expectEqual(Self.all.filter { world[$0].identity.release == .v1_22 }, ["s1"])
     }
@@ -248,9 +324,11 @@ struct MixedReleasesTests {
 
     @Test func crashDuringAnUpgrade_lastsUntilItIsUndone() throws {
         let world = try start()
-        let id = try world.inject(.upgrade("c1", to: .v1_22)), crash = try world.inject(.crash("c1"))
+        let id = try world.inject(.upgrade("c1", to: .v1_22))
+        let crash = try world.inject(.crash("c1"))
         world.advance(by: .seconds(60))
         expectEqual(world.cluster.faults[id]?.waitsFor, "c1, which is not running")
+
         world.undo(crash)
         expect(world.wait(.seconds(60)) { world.cluster.faults[id] == nil })
     }
@@ -263,18 +341,25 @@ struct MixedReleasesTests {
     }
 
     @Test func rollback_beginsWithTheClientAgents() throws {
-        let world = try TestWorld(servers: 3, clients: 1, json: #"{"simulation":{"consul_version":"2.0"}}"#)
+        let world = try TestWorld(
+            servers: 3,
+            clients: 1,
+            json: #"{"simulation":{"consul_version":"2.0"}}"#
+        )
+
         let id = try world.inject(.upgrade("all", to: .v1_22))
         expectEqual(world.cluster.faults[id]?.waitsFor, "c1, which starts again as 1.22.0")
     }
 
     @Test func serverWith122_dropsWhatCameWith20() throws {
-        let json = #"{"simulation":{"consul_version":"1.22"}}"#, world = try TestWorld(servers: 3, json: json)
+        let json = #"{"simulation":{"consul_version":"1.22"}}"#
+        let world = try TestWorld(servers: 3, json: json)
         try world.lead("s2")
         try world.upgrade("s1", to: .v2_0)
         let check = #"{"Defaults":{"PassiveHealthCheck":{"MaxFailures":3,"Consecutive5xx":7}}}"#
         let entry = #"{"Kind":"service-defaults","Name":"web","UpstreamConfig":\#(check)}"#
         expectEqual(world.send("PUT", "/v1/config", entry, at: "s1")?.text, "true")
+
         let found = try world.json("GET", "/v1/config/service-defaults/web", at: "s1").compact
         expect(found, contains: "MaxFailures", found)
         expect(!found.contains("Consecutive5xx"), found)
@@ -286,11 +371,15 @@ struct MixedReleasesTests {
         let world = try TestWorld(servers: 3, json: json)
         expectEqual(world.refusal(.upgrade("s1", to: .v1_22)), "to: s1 has 1.22.0 already")
         expectEqual(
-            world.refusal(.upgrade("s1", to: .v1_16))?.contains("invalid config key raft_prevote_disabled"), true)
+            world.refusal(.upgrade("s1", to: .v1_16))?.contains("invalid config key raft_prevote_disabled"),
+            true
+        )
+
         try world.inject(.upgrade("all", to: .v2_1))
         expectEqual(
             world.refusal(.upgrade("s1", to: .v2_1)),
-            "the upgrade f1 of these agents is not over: wait for it, or undo it")
+            "the upgrade f1 of these agents is not over: wait for it, or undo it"
+        )
         expectNil(try? TestWorld(servers: 3, json: #"{"simulation":{"agent_versions":"s4=1.16"}}"#))
     }
 }
@@ -298,7 +387,9 @@ struct MixedReleasesTests {
 extension TestWorld {
     /// Makes a server the leader, and lets the agents sync with it.
     fileprivate func lead(_ name: String) throws {
-        if leader?.name != name { try inject(.transferLeadership(to: Selector(stringLiteral: name))) }
+        if leader?.name != name {
+            try inject(.transferLeadership(to: Selector(stringLiteral: name)))
+        }
         advance(by: .seconds(10))
         expectEqual(leader?.name, name)
     }
@@ -311,10 +402,14 @@ extension TestWorld {
     }
 
     /// Carries out an upgrade to its end. Returns the notes that it began with.
-    @discardableResult fileprivate func upgrade(_ agents: Selector, to release: ConsulRelease, down: Duration? = nil)
-        throws -> [String]
-    {
-        let id = try inject(.upgrade(agents, to: release, down: down)), notes = cluster.faults[id]?.notes ?? []
+    @discardableResult
+    fileprivate func upgrade(
+        _ agents: Selector,
+        to release: ConsulRelease,
+        down: Duration? = nil
+    ) throws -> [String] {
+        let id = try inject(.upgrade(agents, to: release, down: down))
+        let notes = cluster.faults[id]?.notes ?? []
         expect(wait(.seconds(300)) { cluster.faults[id] == nil }, cluster.faults[id]?.waitsFor ?? "")
         advance(by: .seconds(5))
         return notes

@@ -8,9 +8,13 @@ import Testing
 /// With a paused clock, a healthy cluster responds to every request that is not documented to wait for time.
 struct PausedClockTests {
     /// Sends a request and lets only as much time pass as the shell does while the clock is paused.
-    private static func send(_ method: String, _ target: String, _ body: String, at agent: Int, in world: TestWorld)
-        -> Response?
-    {
+    private static func send(
+        _ method: String,
+        _ target: String,
+        _ body: String,
+        at agent: Int,
+        in world: TestWorld
+    ) -> Response? {
         let id = world.submit(TestWorld.request(method, target, body), to: agent)
         world.cluster.settleRequests(upTo: world.now + .seconds(600))
         world.embedded.carryOut()
@@ -25,7 +29,8 @@ struct PausedClockTests {
             json: """
                 {"primary_datacenter": "dc1", "performance": {"raft_multiplier": 5},
                  "acl": {"enabled": true, "tokens": \(tokens)}}
-                """)
+                """
+        )
     }
 
     /// The rows of the ACL matrix have a request for every route and method.
@@ -33,26 +38,44 @@ struct PausedClockTests {
     func everyEndpoint_responds(at role: String, with parameter: String) throws {
         let world = try Self.cluster()
         let servers = ["s1", "s2", "s3"].map { world[$0] }
-        let agent = role == "client" ? world["c1"] : try require(servers.first { $0.isLeader == (role == "leader") })
+        let agent =
+            role == "client"
+            ? world["c1"]
+            : try require(
+                servers.first {
+                    $0.isLeader == (role == "leader")
+                }
+            )
+
         var saved: [String: String] = [:]
         var waiting: [String] = []
         for row in ACLMatrixTests.rows where !Self.isLeftOut(row, with: parameter) {
             for step in row.before {
                 let response = Self.send(
-                    step.method, saved.fill(step.path), saved.fill(step.body), at: agent.number, in: world)
+                    step.method,
+                    saved.fill(step.path),
+                    saved.fill(step.body),
+                    at: agent.number,
+                    in: world
+                )
+
                 guard let (name, pointer) = step.saves else { continue }
                 saved[name] = JSONValue.reading(response?.body ?? [])?.at(pointer)?.text ?? "unsaved"
             }
+
             let target = saved.fill(row.path) + (row.path.contains("?") ? "&" : "?") + parameter
             if Self.send(row.method, target, saved.fill(row.body), at: agent.number, in: world) == nil {
                 waiting.append(row.method + " " + target)
             }
         }
+
         expectEqual(waiting, [])
     }
 
     private static func isLeftOut(_ row: ACLRow, with parameter: String) -> Bool {
-        if row.method != "GET", ["consistent", "stale", "cached"].contains(parameter) { return true }
+        if row.method != "GET", ["consistent", "stale", "cached"].contains(parameter) {
+            return true
+        }
         return ["/v1/agent/leave", "/v1/agent/token/"].contains(where: row.path.hasPrefix)
     }
 
@@ -60,13 +83,26 @@ struct PausedClockTests {
     @Test func write_needsNoAdvance_afterALeadershipTransfer() throws {
         let world = try TestWorld(servers: 3)
         let leader = try require(world.cluster.agents.first(where: \.isLeader)).number
-        expectEqual(Self.send("POST", "/v1/operator/raft/transfer-leader", "", at: leader, in: world)?.status.code, 200)
+        expectEqual(
+            Self.send(
+                "POST",
+                "/v1/operator/raft/transfer-leader",
+                "",
+                at: leader,
+                in: world
+            )?.status.code,
+            200
+        )
         expectEqual(Self.send("PUT", "/v1/kv/a", "", at: leader, in: world)?.status.code, 200)
     }
 
-    @Test(arguments: ["", "?prune"]) func forceLeave_ofAMember_needsNoAdvance(query: String) throws {
+    @Test(arguments: ["", "?prune"])
+    func forceLeave_ofAMember_needsNoAdvance(query: String) throws {
         let world = try TestWorld(servers: 3, clients: 1)
-        expectEqual(Self.send("PUT", "/v1/agent/force-leave/c1" + query, "", at: 0, in: world)?.status.code, 200)
+        expectEqual(
+            Self.send("PUT", "/v1/agent/force-leave/c1" + query, "", at: 0, in: world)?.status.code,
+            200
+        )
     }
 
     @Test func request_waitsForTime_whileThereIsNoLeader() throws {
@@ -79,13 +115,23 @@ struct PausedClockTests {
         expectLessThan(world.now - start, .milliseconds(10))
     }
 
-    @Test(arguments: ["true", "false"]) func dnsQuery_isAnswered(allowsStale: String) throws {
-        let world = try TestWorld(servers: 3, clients: 1, json: #"{"dns_config": {"allow_stale": \#(allowsStale)}}"#)
+    @Test(arguments: ["true", "false"])
+    func dnsQuery_isAnswered(allowsStale: String) throws {
+        let world = try TestWorld(
+            servers: 3,
+            clients: 1,
+            json: #"{"dns_config": {"allow_stale": \#(allowsStale)}}"#
+        )
+
         let question = DNSMessage(id: 1, asking: DNSName("consul.service.consul."), .a)
         var answer: [UInt8]?
-        world.embedded.ask(try require(DNSEncoder.encode(question, compresses: false)), at: world["c1"].number) {
+        world.embedded.ask(
+            try require(DNSEncoder.encode(question, compresses: false)),
+            at: world["c1"].number
+        ) {
             answer = $0
         }
+
         world.cluster.settleRequests(upTo: world.now + .seconds(600))
         world.embedded.carryOut()
         expectEqual(try DNSDecoder.decode(try require(answer)).answers.count, 3)
@@ -96,6 +142,7 @@ struct PausedClockTests {
         let fault = try world.inject(.pause("c1"))
         world.hangUp(world.submit("GET", "/v1/kv/other?index=999999", at: "c1"))
         expectEqual(Self.send("PUT", "/v1/kv/a", "", at: 0, in: world)?.status.code, 200)
+
         world.undo(fault)
         world.advance(by: .seconds(1))
         expectEqual(Self.send("PUT", "/v1/kv/a", "", at: 0, in: world)?.status.code, 200)

@@ -7,7 +7,9 @@ struct RecordedWorld {
     let world: TestWorld
     private let file = File()
 
-    private final class File { var bytes: [UInt8] = [] }
+    private final class File {
+        var bytes: [UInt8] = []
+    }
 
     /// The recording so far, as it would be in a file.
     var bytes: [UInt8] {
@@ -34,15 +36,16 @@ struct RecordedWorld {
             let recorded = try RecordedWorld("", seed: 9)
             recorded.live(30, seed: 9)
             var records: [UInt8] = []
-            _ = try LogFrames.read(recorded.bytes, from: Recording.mark.count) { (record, _) in records += record }
+            _ = try LogFrames.read(recorded.bytes, from: Recording.mark.count) { (record, _) in
+                records += record
+            }
             return records
         }
     }
 
     /// Sends a request to the first agent, or to the simulation. Returns the answer if it comes within two seconds.
-    @discardableResult func send(_ method: String, _ target: String, _ body: String = "", token: String = "")
-        -> Response?
-    {
+    @discardableResult
+    func send(_ method: String, _ target: String, _ body: String = "", token: String = "") -> Response? {
         let headers = token.isEmpty ? [] : [(name: "X-Consul-Token", value: token)]
         guard let request = Request(method: method, target: target, headers: headers, body: Array(body.utf8)) else {
             return nil
@@ -62,7 +65,8 @@ struct RecordedWorld {
         ("POST", "/sim/v1/wire", #"{"match":{"path":"/v1/kv/*"},"action":{"delay":{"fixed":"300ms"}},"for":"10s"}"#),
         ("POST", "/sim/v1/failures", #"{"name":"index-goes-back"}"#),
         ("POST", "/sim/v1/clock/advance", #"{"by":"40s","heartbeats":"keep"}"#),
-        ("POST", "/sim/v1/elections", #"{"candidate":"any"}"#), ("DELETE", "/sim/v1/faults", ""),
+        ("POST", "/sim/v1/elections", #"{"candidate":"any"}"#),
+        ("DELETE", "/sim/v1/faults", ""),
     ]
 
     /// Lets clients and faults do this many random things.
@@ -76,10 +80,20 @@ struct RecordedWorld {
                 let order = Self.orders[mutator.below(Self.orders.count)]
                 send(order.method, order.target, order.body)
             case 2:
-                _ = world.embedded.ask("consul.service.consul", .srv, at: mutator.below(agents), within: .seconds(1))
-            case 3: if let id = waiting.popLast() { world.hangUp(id) }
-            case 4...8: world.advance(by: .milliseconds(mutator.below(4_000)))
-            case 9...20: send("PUT", "/v1/kv/key-\(round % 20)", "\(round)")
+                _ = world.embedded.ask(
+                    "consul.service.consul",
+                    .srv,
+                    at: mutator.below(agents),
+                    within: .seconds(1)
+                )
+            case 3:
+                if let id = waiting.popLast() {
+                    world.hangUp(id)
+                }
+            case 4...8:
+                world.advance(by: .milliseconds(mutator.below(4_000)))
+            case 9...20:
+                send("PUT", "/v1/kv/key-\(round % 20)", "\(round)")
             default:
                 let bytes = mutator.next(from: RequestCorpus.all, RequestCorpus.withJSON)
                 waiting += receive(bytes, at: mutator.below(agents))
@@ -92,10 +106,14 @@ struct RecordedWorld {
         var parser = RequestParser(remoteAddress: "127.0.0.1:50000")
         bytes.withUnsafeBytes { parser.feed($0) }
         parser.end()
+
         while case .request(let request, _) = parser.next(bodyLimit: { _ in 1 << 20 }) {
-            if request.asteriskFormResponse != nil { continue }
+            if request.asteriskFormResponse != nil {
+                continue
+            }
             sent.append(world.send(request, to: agent))
         }
+
         return sent
     }
 }

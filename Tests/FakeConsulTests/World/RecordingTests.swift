@@ -15,7 +15,8 @@ struct RecordingTests {
         return replay
     }
 
-    @Test(arguments: Effort.seeds(3)) func randomRun_replaysToTheSameState(seed: UInt64) throws {
+    @Test(arguments: Effort.seeds(3))
+    func randomRun_replaysToTheSameState(seed: UInt64) throws {
         let recorded = try RecordedWorld(seed % 3 == 0 ? "" : Self.cluster, seed: seed)
         recorded.live(600, seed: seed)
         recorded.world.world.recorder?.end()
@@ -50,6 +51,7 @@ struct RecordingTests {
             recorded.send("PUT", "/v1/kv/\(number)", "x")
             _ = recorded.bytes
         }
+
         let bytes = recorded.bytes
         var lengths: Set<Int> = []
         for count in stride(from: bytes.count - 700, through: bytes.count, by: 25) {
@@ -58,6 +60,7 @@ struct RecordingTests {
             expect(replay.ending?.contains("killed") ?? false)
             lengths.insert(replay.requestCount)
         }
+
         expectGreaterThan(lengths.count, 3)
         expectEqual(lengths.max(), 30)
     }
@@ -65,12 +68,16 @@ struct RecordingTests {
     @Test func limit_endsTheRecording_whichSaysSo() throws {
         let recorded = try RecordedWorld("", seed: 3, limit: 1 << 20)
         let text = String(repeating: "x", count: 1 << 18)
-        for number in 0..<8 { recorded.send("PUT", "/v1/kv/\(number)", text) }
+        for number in 0..<8 {
+            recorded.send("PUT", "/v1/kv/\(number)", text)
+        }
+
         expectLessThan(recorded.bytes.count, 3 << 19)
         let replay = try replay(recorded.bytes)
         expectEqual(replay.ending, "it has reached its size limit of 1 MiB")
         expectNil(replay.difference)
         expect(replay.requestCount, isIn: 3...5)
+
         let agent = recorded.world.cluster.agents[0]
         expect(agent.log.entries(from: 0).contains { $0.line.message == "The recording ends here" })
     }
@@ -96,8 +103,10 @@ struct RecordingTests {
         let recorded = RecordedWorld(WorldPlan(agents: [try AgentRecord(agent).plan()], seed: 9))
         recorded.world.advance(by: .seconds(10))
         expectEqual(recorded.send("GET", "/v1/kv/old?raw", token: root)?.body, Array("x".utf8))
+
         recorded.send("PUT", "/v1/kv/new", "x", token: root)
         expect(!String(decoding: recorded.bytes, as: UTF8.self).contains(root))
+
         let replay = try replay(recorded.bytes)
         let pairs = replay.world.cluster.agents[0].server?.store.kv.pairs
         expectNil(replay.difference)
@@ -120,7 +129,8 @@ struct RecordingTests {
 
     // MARK: Tokens
 
-    @Test(arguments: [false, true]) func foreignTokens_areReplaced_unlessTheyAreWanted(keeps: Bool) throws {
+    @Test(arguments: [false, true])
+    func foreignTokens_areReplaced_unlessTheyAreWanted(keeps: Bool) throws {
         let root = "8d1c2ed6-8a70-4d34-9c2c-1b6c2c1a7f01"
         let given = "b0b5a7a2-2b0e-4e43-8f4e-6f0b9e0a1c02"
         let configuration = """
@@ -131,22 +141,36 @@ struct RecordingTests {
         let answer = recorded.send("PUT", "/v1/acl/token", "{\(management)}", token: root)
         let drawn = try require(answer.flatMap { JSONValue.reading($0.body)?["SecretID"]?.text })
         recorded.send("PUT", "/v1/acl/token", #"{"SecretID":"\#(given)",\#(management)}"#, token: drawn)
+
         for (number, token) in [root, drawn, given, "unknown-token"].enumerated() {
             let answer = recorded.send("PUT", "/v1/kv/\(number)?token=\(token)", "x")
             expectEqual(answer?.status, number < 3 ? .ok : .forbidden)
         }
+
         let text = String(decoding: recorded.bytes, as: UTF8.self)
-        for token in [root, given, "unknown-token"] { expectEqual(text.contains(token), keeps) }
+        for token in [root, given, "unknown-token"] {
+            expectEqual(text.contains(token), keeps)
+        }
+
         expect(text.contains(drawn))
         let replay = try replay(recorded.bytes)
         expectNil(replay.difference)
-        expect((0..<3).allSatisfy { replay.world.cluster.agents[0].server?.store.kv.pairs[KVKey("\($0)")] != nil })
+        expect(
+            (0..<3).allSatisfy {
+                replay.world.cluster.agents[0].server?.store.kv.pairs[KVKey("\($0)")] != nil
+            }
+        )
     }
 
     @Test(arguments: [
         ("PUT", "/v1/kv/a?token=%zz", "x"),
         ("PUT", "/v1/session/create", #"{"Name":[],"Name":"twice","Token":"b0b5a7a2-2b0e-4e43-8f4e-6f0b9e0a1c02"}"#),
-    ]) func brokenRequestWithAToken_isRefusedInTheReplay_too(method: String, target: String, body: String) throws {
+    ])
+    func brokenRequestWithAToken_isRefusedInTheReplay_too(
+        method: String,
+        target: String,
+        body: String
+    ) throws {
         let recorded = try RecordedWorld("", seed: 11)
         let status = try require(recorded.send(method, target, body)).status
         expectAtLeast(status.code, 400, "\(status)")
@@ -163,12 +187,16 @@ struct RecordingTests {
             recorded.live(10, seed: UInt64(seed))
             _ = recorded.bytes
         }
+
         let bytes = recorded.bytes
         let words = [
-            ([], "not a recording"), (Array("#!/bin/sh".utf8), "not a recording"), (Recording.mark, "before its first"),
+            ([], "not a recording"),
+            (Array("#!/bin/sh".utf8), "not a recording"),
+            (Recording.mark, "before its first"),
             (Array("fake-consul recording 999\n".utf8) + bytes[24...], "another format"),
             (Array(bytes[..<200]) + [0] + bytes[201...], "damaged"),
         ]
+
         for (bytes, word) in words {
             let error = #expect(throws: SettingError.self) { try Recording(bytes) }
             expect(error?.reason.contains(word) ?? false, "\(String(describing: error))")
@@ -176,31 +204,43 @@ struct RecordingTests {
     }
 
     /// Whatever its checksums do not notice: no crash, and a clear error.
-    @Test(arguments: 1...4 as ClosedRange<UInt64>) func brokenRecords_areRefusedOrReplayed(seed: UInt64) throws {
+    @Test(arguments: 1...4 as ClosedRange<UInt64>)
+    func brokenRecords_areRefusedOrReplayed(seed: UInt64) throws {
         let recorded = try RecordedWorld("", seed: 7)
         for number in 0..<10 {
             recorded.live(10, seed: UInt64(number))
             _ = recorded.bytes
         }
+
         var records: [[UInt8]] = []
-        _ = try LogFrames.read(recorded.bytes, from: Recording.mark.count) { (record, _) in records.append(record) }
+        _ = try LogFrames.read(recorded.bytes, from: Recording.mark.count) { (record, _) in
+            records.append(record)
+        }
         var mutator = Mutator(seed: seed, alphabet: Array(0...255))
         var refused = 0
+
         for round in 0..<60 {
             var broken = records
             let place = round % 3 == 0 ? 0 : mutator.below(records.count)
             broken[place] = mutator.mutate(records[place])
             var bytes = Recording.mark
-            for record in broken { LogFrames.append(record, to: &bytes) }
+
+            for record in broken {
+                LogFrames.append(record, to: &bytes)
+            }
+
             do throws(SettingError) {
                 let replay = try Replay(Recording(bytes))
                 var steps = 0
-                while steps < 3_000, try replay.step(upTo: .seconds(3600)) { steps += 1 }
+                while steps < 3_000, try replay.step(upTo: .seconds(3600)) {
+                    steps += 1
+                }
             } catch {
                 refused += 1
                 expect(error.reason, hasPrefix: "the recording is damaged: ")
             }
         }
+
         expectGreaterThan(refused, 10)
     }
 }

@@ -7,14 +7,20 @@ import Testing
 
 struct SharedEventTests {
     /// Applies events to two worlds, one of which gets them in their binary form.
-    private func apply(_ events: [SharedEvent], from start: Instant = TestWorld.startTime) throws -> [World] {
+    private func apply(
+        _ events: [SharedEvent],
+        from start: Instant = TestWorld.startTime
+    ) throws -> [World] {
         let worlds = (0..<2).map { _ in World(WorldPlan(agents: [], seed: 1), now: start) }
         for (second, event) in events.enumerated() {
             let time = start + .seconds(second)
             try worlds[0].apply(event, at: time)
             try worlds[1].apply(SharedEvent(binaryForm: event.binaryForm), at: time)
-            for world in worlds { world.carryOutEffects { _ in } }
+            for world in worlds {
+                world.carryOutEffects { _ in }
+            }
         }
+
         return worlds
     }
 
@@ -28,19 +34,28 @@ struct SharedEventTests {
         let world = TestWorld(WorldPlan(agents: [try .development("")], seed: 1))
         let write = world.submit(TestWorld.request("PUT", "/v1/kv/a", "1"))
         expectEqual(world.answers[write]?.response?.status, .ok)
+
         let record = AgentRecord(world.cluster.agents[0])
         let joined = SharedEvent.fact(.joined(process: hello("one"), [record]))
         let worlds = try apply([joined] + .init(repeating: .time, count: 9))
-        for world in worlds { expect(world.cluster.serverAgents[0].server?.store.kv.pairs["a"] != nil) }
+        for world in worlds {
+            expect(world.cluster.serverAgents[0].server?.store.kv.pairs["a"] != nil)
+        }
+
         expectEqual(worlds[0].cluster.trace.hash, worlds[1].cluster.trace.hash)
     }
 
     @Test func burstOfRequests_doesNotSpeedUpTheTime() throws {
-        let world = try TestWorld(servers: 3, clients: 1).world, time = world.cluster.now
+        let world = try TestWorld(servers: 3, clients: 1).world
+        let time = world.cluster.now
         for serial: UInt64 in 1...50 {
             let request = TestWorld.request("PUT", "/v1/kv/a", "1")
-            try world.apply(.fact(.request(request, RequestID(slot: 0, serial: serial), agent: 3)), at: time)
+            try world.apply(
+                .fact(.request(request, RequestID(slot: 0, serial: serial), agent: 3)),
+                at: time
+            )
         }
+
         expectAtMost(world.cluster.now, time + .milliseconds(1))
         try world.apply(.time, at: time + .milliseconds(1))
         expect(world.cluster.requests.open.isEmpty)
@@ -48,7 +63,13 @@ struct SharedEventTests {
 
     @Test func process_thatComesBack_hasTheSameAgent() throws {
         let world = TestWorld(WorldPlan(agents: [try .development("")], seed: 1))
-        let joined = SharedEvent.fact(.joined(process: hello("one"), [AgentRecord(world.cluster.agents[0])]))
+        let joined = SharedEvent.fact(
+            .joined(
+                process: hello("one"),
+                [AgentRecord(world.cluster.agents[0])]
+            )
+        )
+
         let worlds = try apply([joined, .fact(.ended(process: "one")), .time, joined, .time])
         expectEqual(worlds[0].cluster.agents.count, 1)
         expectGreaterThan(worlds[0].cluster.agents[0].incarnation, 0)
@@ -57,10 +78,17 @@ struct SharedEventTests {
 
     @Test func agent_isFrozen_whileItsProcessHangs() throws {
         let world = TestWorld(WorldPlan(agents: [try .development("")], seed: 1))
-        let joined = SharedEvent.fact(.joined(process: hello("one"), [AgentRecord(world.cluster.agents[0])]))
+        let joined = SharedEvent.fact(
+            .joined(
+                process: hello("one"),
+                [AgentRecord(world.cluster.agents[0])]
+            )
+        )
+
         let hung = SharedEvent.fact(.hung(process: "one", isOver: false))
         let frozen = try apply([joined, hung, .time])[1].cluster
         expectEqual(frozen.links[frozen.agents[0].machine], .frozen)
+
         let thawed = try apply([joined, hung, .fact(.hung(process: "one", isOver: true))])[1].cluster
         expectEqual(thawed.links[thawed.agents[0].machine], .running)
     }
@@ -80,7 +108,9 @@ struct SharedEventTests {
         process.start = TestWorld.startTime - .seconds(4)
         let world = try apply([.fact(.joined(process: process, [AgentRecord(agent)]))])[0]
         let decision = world.cluster.agents[0].server?.autopilot.nextBeat(
-            of: AutopilotMonitor.reconcileInterval, after: TestWorld.startTime)
+            of: AutopilotMonitor.reconcileInterval,
+            after: TestWorld.startTime
+        )
         expectEqual(decision, TestWorld.startTime + .seconds(6))
     }
 
@@ -99,19 +129,25 @@ struct SharedEventTests {
         let facts: [Fact] = [
             .joined(process: hello("one"), [AgentRecord(server)]),
             .joined(process: hello("two"), [AgentRecord(clientAgent)]),
-            .request(request, RequestID(slot: 0, serial: 1), agent: 1), .reload(agent: 1, new, nil),
-            .ended(process: "two"), .leaving(process: "two"),
+            .request(request, RequestID(slot: 0, serial: 1), agent: 1),
+            .reload(agent: 1, new, nil),
+            .ended(process: "two"),
+            .leaving(process: "two"),
             .joined(process: hello("two"), [AgentRecord(clientAgent)]),
         ]
+
         for (second, fact) in facts.enumerated() {
             try world.apply(.fact(fact), at: TestWorld.startTime + .seconds(5 * second))
             world.carryOutEffects { _ in }
         }
+
         try world.apply(.time, at: TestWorld.startTime + .seconds(60))
         expect(world.cluster.agents[0].server?.store.kv.pairs["a"] != nil)
         expect(!String(decoding: recorded.bytes, as: UTF8.self).contains(root))
+
         let recording = try Recording(recorded.bytes)
         try expectEqual(recording.agents().map(\.name), ["node1", "c"])
+
         let replay = try Replay(recording)
         while try replay.step() {}
         expectNil(replay.difference)
@@ -122,7 +158,10 @@ struct SharedEventTests {
     /// A process that was away during a reset must not bring the old data back.
     @Test func joinedAgent_losesItsData_whenAResetHappenedMeanwhile() throws {
         let world = TestWorld(WorldPlan(agents: [try .development("")], seed: 1))
-        for number in 0..<30 { _ = world.submit(TestWorld.request("PUT", "/v1/kv/\(number)", "1")) }
+        for number in 0..<30 {
+            _ = world.submit(TestWorld.request("PUT", "/v1/kv/\(number)", "1"))
+        }
+
         let agent = world.cluster.agents[0]
         let fresh = SharedEvent.fact(.joined(process: hello("one"), [AgentRecord(withoutDataOf: agent)]))
         let old = SharedEvent.fact(.joined(process: hello("one"), [AgentRecord(agent)]))
@@ -132,11 +171,19 @@ struct SharedEventTests {
     }
 
     /// With another ID than its data directory has, a server would be a stranger after its next restart.
-    @Test(arguments: [false, true]) func agentThatJoinsAgainWithoutData_hasTheIDOfItsProcess(isNew: Bool) throws {
+    @Test(arguments: [false, true])
+    func agentThatJoinsAgainWithoutData_hasTheIDOfItsProcess(isNew: Bool) throws {
         let plan = WorldPlan(agents: [try .development("")], seed: 1)
         let agents = [TestWorld(plan), TestWorld(plan)].map { $0.cluster.agents[0] }
-        if isNew { agents[1].identity.nodeID = "22222222-2222-2222-2222-222222222222" }
-        let worlds = try apply(agents.map { .fact(.joined(process: hello("one"), [AgentRecord(withoutDataOf: $0)])) })
+        if isNew {
+            agents[1].identity.nodeID = "22222222-2222-2222-2222-222222222222"
+        }
+
+        let worlds = try apply(
+            agents.map {
+                .fact(.joined(process: hello("one"), [AgentRecord(withoutDataOf: $0)]))
+            }
+        )
         expectEqual(worlds[0].cluster.agents.map(\.identity.nodeID), [agents[1].identity.nodeID])
     }
 
@@ -144,14 +191,19 @@ struct SharedEventTests {
         let id = RequestID(slot: 0, serial: 1)
         let facts = [
             Fact.request(TestWorld.request("GET", "/v1/kv/a"), id, agent: 7),
-            .dns([0], id, agent: -1, isTCP: false, client: ""), .hangUp(id), .reported(5, nil),
+            .dns([0], id, agent: -1, isTCP: false, client: ""),
+            .hangUp(id),
+            .reported(5, nil),
         ]
+
         let worlds = try apply(facts.map(SharedEvent.fact))
         expect(worlds[0].cluster.agents.isEmpty)
     }
 
     @Test func outranks_isAsymmetric() {
-        var (large, old, new) = (hello("a"), hello("b"), hello("c"))
+        var large = hello("a")
+        var old = hello("b")
+        var new = hello("c")
         large.company = 2
         large.since = Instant(nanoseconds: 9)
         old.since = Instant(nanoseconds: 1)

@@ -28,7 +28,9 @@ final class SharedHost {
     }
 
     func serve(_ process: String) {
-        if let number = world.processes[process]?.first { agent = world.cluster.agents[number] }
+        if let number = world.processes[process]?.first {
+            agent = world.cluster.agents[number]
+        }
     }
 
     /// The process whose server leads in this copy of the world.
@@ -39,21 +41,31 @@ final class SharedHost {
     }
 
     /// The event that a client's request is.
-    func ask(_ serial: UInt64, _ method: String, _ target: String, _ body: String, then: @escaping (Response?) -> Void)
-        -> SharedEvent
-    {
+    func ask(
+        _ serial: UInt64,
+        _ method: String,
+        _ target: String,
+        _ body: String,
+        then: @escaping (Response?) -> Void
+    ) -> SharedEvent {
         clients[serial] = then
         let request = TestWorld.request(method, target, body)
         return .fact(.request(request, RequestID(slot: 0, serial: serial), agent: agent.number))
     }
 
     /// Applies an event. Returns what follows from it for the process.
-    func apply(_ event: SharedEvent, at time: Instant, _ index: LogIndex, mark: UInt64?) throws -> [SharingFact] {
+    func apply(
+        _ event: SharedEvent,
+        at time: Instant,
+        _ index: LogIndex,
+        mark: UInt64?
+    ) throws -> [SharingFact] {
         try world.apply(event, at: time)
         var facts: [SharingFact] = []
         for effect in world.cluster.effects.takeAll() {
             switch effect {
-            case .keep: facts.append(.changedData(index))
+            case .keep:
+                facts.append(.changedData(index))
             case .respond(let id, let response) where id.isMarked(mark):
                 let id = id.withoutMark
                 if response.status == .ok, clients[id.serial] != nil {
@@ -64,19 +76,30 @@ final class SharedHost {
                 }
             case .respond(_, let response) where response.headers[.consulIndex] == nil && agent.isLeader:
                 facts.append(.changedData(index))
-            case .drop(let id) where id.isMarked(mark): answer(id.withoutMark, nil)
-            default: break
+            case .drop(let id) where id.isMarked(mark):
+                answer(id.withoutMark, nil)
+            default:
+                break
             }
         }
+
         return facts
     }
 
-    func release(_ id: RequestID) { answer(id, held.removeValue(forKey: id.serial)) }
+    func release(_ id: RequestID) {
+        answer(id, held.removeValue(forKey: id.serial))
+    }
 
     /// Answers a client; with nil if the process or its leader has ended.
-    func answer(_ id: RequestID, _ response: Response?) { clients.removeValue(forKey: id.serial)?(response) }
+    func answer(_ id: RequestID, _ response: Response?) {
+        clients.removeValue(forKey: id.serial)?(response)
+    }
 
-    func hangUpAll() { for (serial, _) in clients { answer(RequestID(slot: 0, serial: serial), nil) } }
+    func hangUpAll() {
+        for (serial, _) in clients {
+            answer(RequestID(slot: 0, serial: serial), nil)
+        }
+    }
 }
 
 /// Clients of all processes, who write and read two keys, and what they were told.
@@ -94,8 +117,11 @@ final class SharedClients {
     private(set) var slowest = (time: Duration.zero, what: "")
 
     init(_ network: SharingNetwork) {
-        (self.network, start) = (network, network.now)
-        for client in 0..<network.processes.count { think(client) }
+        self.network = network
+        start = network.now
+        for client in 0..<network.processes.count {
+            think(client)
+        }
     }
 
     func kill(_ number: Int) {
@@ -105,41 +131,73 @@ final class SharedClients {
 
     private func think(_ client: Int) {
         network.after(network.random.duration(in: .milliseconds(1)..<(.milliseconds(60)))) { [self] in
-            if !isStopped { act(client) }
+            if !isStopped {
+                act(client)
+            }
         }
     }
 
     private func act(_ client: Int) {
-        let number = client, process = network.processes[number]
-        guard process.isRunning, !process.hangs, !process.isWaiting, !process.isAlone, let host = process.host else {
+        let number = client
+        let process = network.processes[number]
+        guard process.isRunning,
+            !process.hangs,
+            !process.isWaiting,
+            !process.isAlone,
+            let host = process.host
+        else {
             return think(client)
         }
+
         lastRequest += 1
-        let key = lastRequest % 3 == 0 ? "a" : "b", isRead = network.random.below(3) == 0, begin = network.now
+        let key = lastRequest % 3 == 0 ? "a" : "b"
+        let isRead = network.random.below(3) == 0
+        let begin = network.now
         let action = isRead ? KVHistory.Action.get : .put("\(lastRequest)")
         let ticket = history.invoke(action, key, by: client, at: begin - start)
         let target = "/v1/kv/\(key)\(isRead ? "?consistent" : "")"
-        let event = host.ask(lastRequest, isRead ? "GET" : "PUT", target, "\(lastRequest)") { [self] response in
+        let event = host.ask(
+            lastRequest,
+            isRead ? "GET" : "PUT",
+            target,
+            "\(lastRequest)"
+        ) { [self] response in
             think(client)
             if network.now - begin > slowest.time {
                 slowest = (
-                    network.now - begin, "\(process.name) from \(begin - start): \(response?.text ?? "no answer")"
+                    network.now - begin,
+                    "\(process.name) from \(begin - start): \(response?.text ?? "no answer")"
                 )
             }
+
             guard let response, response.status == .ok || response.status == .notFound else {
-                if isRead { history.drop(ticket) }
-                if let death = lastDeath, response != nil, firstError == nil { firstError = network.now - death }
+                if isRead {
+                    history.drop(ticket)
+                }
+                if let death = lastDeath, response != nil, firstError == nil {
+                    firstError = network.now - death
+                }
+
                 return
             }
+
             history.complete(ticket, outcome(response, isRead: isRead), at: network.now - start)
-            if isRead { return }
+            if isRead {
+                return
+            }
+
             acknowledged += 1
             // The leader's last messages may still be under way.
-            guard let death = lastDeath, network.now - death > .milliseconds(2), host.leader.map(isDead) ?? true else {
+            guard let death = lastDeath,
+                network.now - death > .milliseconds(2),
+                host.leader.map(isDead) ?? true
+            else {
                 return
             }
+
             network.violation = "seed \(network.seed): a write is acknowledged \(network.now - death) after the end"
         }
+
         network.tell(number, .proposed(event))
     }
 
@@ -152,7 +210,11 @@ final class SharedClients {
         guard response.status == .ok, let pair = JSONValue.reading(response.body)?.elements.first else {
             return .notFound
         }
+
         let value = (pair["Value"]?.text).flatMap { try? Base64.standard.decode($0) } ?? []
-        return .found(String(decoding: value, as: UTF8.self), modifyIndex: UInt64(pair["ModifyIndex"]?.integer ?? 0))
+        return .found(
+            String(decoding: value, as: UTF8.self),
+            modifyIndex: UInt64(pair["ModifyIndex"]?.integer ?? 0)
+        )
     }
 }

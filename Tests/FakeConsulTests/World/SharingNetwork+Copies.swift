@@ -25,15 +25,24 @@ extension SharingNetwork {
 
     func save(_ snapshot: OrderSnapshot, at number: Int) {
         let process = processes[number]
-        var copy = Copy(events: process.events, living: process.living, isLast: process.isLast), snapshot = snapshot
+        var copy = Copy(events: process.events, living: process.living, isLast: process.isLast)
+        var snapshot = snapshot
         if let host = process.host {
             do {
                 try host.world.apply(.checkpoint, at: snapshot.time)
                 copy.checkpoint = try host.world.takeCheckpoint()
-            } catch { violation = "seed \(seed): \(process.name): \(error)" }
-            if !process.isWaiting { host.serve(process.name) }
-            if copy.checkpoint == nil { return }
+            } catch {
+                violation = "seed \(seed): \(process.name): \(error)"
+            }
+
+            if !process.isWaiting {
+                host.serve(process.name)
+            }
+            if copy.checkpoint == nil {
+                return
+            }
         }
+
         snapshot.world = copy.binaryForm
         tell(number, .saved(snapshot))
     }
@@ -42,18 +51,27 @@ extension SharingNetwork {
         loads += 1
         do {
             let copy = try Copy(binaryForm: snapshot.world)
-            (process.events, process.living, process.isLast) = (copy.events, copy.living, copy.isLast)
+            process.events = copy.events
+            process.living = copy.living
+            process.isLast = copy.isLast
             guard let checkpoint = copy.checkpoint else { return }
+
             process.host?.enterWorld(seed: snapshot.seed, at: checkpoint.time)
             try process.host?.world.take(.checkpoint(checkpoint))
-        } catch { violation = "seed \(seed): \(process.name): \(error)" }
+        } catch {
+            violation = "seed \(seed): \(process.name): \(error)"
+        }
     }
 
     /// All copies of a world must have the same events in the same order.
     func compareCopies() {
         let groups = Dictionary(
-            grouping: processes.filter { $0.isRunning && !$0.isAlone && !$0.isWaiting && $0.core.isShared },
-            by: { $0.core.own.since })
+            grouping: processes.filter {
+                $0.isRunning && !$0.isAlone && !$0.isWaiting && $0.core.isShared
+            },
+            by: { $0.core.own.since }
+        )
+
         for group in groups.values {
             let longest = group.max { $0.events.count < $1.events.count }!
             for process in group where !longest.events.starts(with: process.events) {

@@ -9,18 +9,39 @@ extension SharingNetwork {
     /// have the common order.
     func strike() {
         guard hasFaults else { return }
+
         schedule(.fault, after: random.duration(in: .milliseconds(20)..<(.seconds(3))))
-        let number = Int(random.below(UInt64(processes.count))), process = processes[number]
+        let number = Int(random.below(UInt64(processes.count)))
+        let process = processes[number]
         let dead = processes.indices.filter { !processes[$0].isRunning }
         let canSpare = !keepsMajority || isolated.isEmpty && healthy.filter { $0 != number }.count > processes.count / 2
+
         switch random.below(10) {
-        case 0, 1, 2: if process.isRunning, canSpare { kill(number) }
-        case 3, 4: for other in dead { restart(other, joining: healthy.first ?? 0) }
-        case 5: if canSpare, !keepsMajority || dead.isEmpty { isolated.insert(number) }
-        case 6: heal()
-        case 7, 8: if canSpare { hang(number, for: random.duration(in: .milliseconds(200)..<(.seconds(2)))) }
+        case 0, 1, 2:
+            if process.isRunning, canSpare {
+                kill(number)
+            }
+        case 3, 4:
+            for other in dead {
+                restart(other, joining: healthy.first ?? 0)
+            }
+        case 5:
+            if canSpare, !keepsMajority || dead.isEmpty {
+                isolated.insert(number)
+            }
+        case 6:
+            heal()
+        case 7, 8:
+            if canSpare {
+                hang(number, for: random.duration(in: .milliseconds(200)..<(.seconds(2))))
+            }
         default:
-            guard process.isRunning, !process.hangs, let contact = process.core.contacts.first else { return }
+            guard process.isRunning,
+                !process.hangs,
+                let contact = process.core.contacts.first
+            else {
+                return
+            }
             cut(contact.id, at: number)
             tell(number, .closed(contact.id))
         }
@@ -29,8 +50,13 @@ extension SharingNetwork {
     /// The processes that have a place in the common world.
     private var healthy: [Int] {
         let members = processes.indices.filter {
-            if case .member = processes[$0].core.phase { processes[$0].isRunning } else { false }
+            if case .member = processes[$0].core.phase {
+                processes[$0].isRunning
+            } else {
+                false
+            }
         }
+
         let worlds = Dictionary(grouping: members) { processes[$0].core.own.since }
         return worlds.values.max { ($0.count, $1[0]) < ($1.count, $0[0]) } ?? []
     }
@@ -47,30 +73,42 @@ extension SharingNetwork {
 
     /// Ends all faults, and waits until the processes agree. Returns how long that took.
     func converge(within limit: Duration = .seconds(40)) -> Duration {
-        (hasFaults, writes) = (false, false)
+        hasFaults = false
+        writes = false
         heal()
+
         for number in processes.indices where !processes[number].isRunning {
             restart(number, joining: healthy.first ?? 0)
         }
+
         let start = now
         var nextJoin = now
         while violation == nil, !hasConverged {
             // Groups that know nothing of each other have to be joined by hand. `SharingShell` repeats that, too,
             // because a process closes its connections when it moves to another world.
             if !keepsMajority, now >= nextJoin {
-                for number in processes.indices.dropFirst() { join(number, to: 0) }
+                for number in processes.indices.dropFirst() {
+                    join(number, to: 0)
+                }
                 nextJoin = now + .seconds(5)
             }
-            if now - start > limit { violation = "seed \(seed): no agreement. \(summary)" }
+
+            if now - start > limit {
+                violation = "seed \(seed): no agreement. \(summary)"
+            }
+
             run(for: .milliseconds(100))
         }
+
         return now - start
     }
 
     /// Runs until the condition holds. Returns false if it does not hold in time.
     func wait(_ limit: Duration = .seconds(10), until condition: () -> Bool) -> Bool {
         let end = now + limit
-        while now < end, !condition() { run(for: .milliseconds(1)) }
+        while now < end, !condition() {
+            run(for: .milliseconds(1))
+        }
         return condition()
     }
 
@@ -84,22 +122,32 @@ extension SharingNetwork {
         var deaf = Set(processes.filter(\.isRunning).map(\.name))
         func write(_ number: Int, _ serial: UInt64) {
             guard let host = processes[number].host else { return }
+
             let event = host.ask(serial, "PUT", "/v1/kv/last", "x") { [self] response in
-                if response?.status == .ok { return _ = deaf.remove(processes[number].name) }
+                if response?.status == .ok {
+                    return _ = deaf.remove(processes[number].name)
+                }
                 after(.milliseconds(100)) { write(number, serial + 100) }
             }
+
             tell(number, .proposed(event))
         }
-        for number in processes.indices where processes[number].isRunning { write(number, 1 << 40 + UInt64(number)) }
+
+        for number in processes.indices where processes[number].isRunning {
+            write(number, 1 << 40 + UInt64(number))
+        }
+
         _ = wait(limit) { deaf.isEmpty }
         return deaf.sorted()
     }
 
     var summary: String {
-        processes.map { process in
-            "\(process.name): \(process.core.phase) since \(process.core.own.since.nanoseconds), leader "
-                + "\(process.core.order.raft.leader?.name ?? "-"), \(process.events.count) events, "
-                + "\(process.core.outbox.items.count) wait"
-        }.joined(separator: "\n")
+        processes
+            .map { process in
+                "\(process.name): \(process.core.phase) since \(process.core.own.since.nanoseconds), leader "
+                    + "\(process.core.order.raft.leader?.name ?? "-"), \(process.events.count) events, "
+                    + "\(process.core.outbox.items.count) wait"
+            }
+            .joined(separator: "\n")
     }
 }

@@ -30,7 +30,9 @@ extension SharingNetwork {
         var isBusy = false
 
         init(_ name: String, isServer: Bool, _ core: Sharing) {
-            (self.name, self.isServer, self.core) = (name, isServer, core)
+            self.name = name
+            self.isServer = isServer
+            self.core = core
         }
     }
 }

@@ -58,14 +58,24 @@ final class SharingNetwork {
 
     // MARK: Processes
 
-    @discardableResult func start(
-        _ name: String, isServer: Bool = true, joining contact: Int? = nil, host: SharedHost? = nil
+    @discardableResult
+    func start(
+        _ name: String,
+        isServer: Bool = true,
+        joining contact: Int? = nil,
+        host: SharedHost? = nil
     ) -> Int {
         let number = processes.count
         var own = PeerHello()
-        (own.name, own.address, own.datacenter) = (name, name, "dc1")
+        own.name = name
+        own.address = name
+        own.datacenter = "dc1"
         own.nodeName = name
-        if let host { own = PeerHello(host.agent.identity, startingAt: now) }
+
+        if let host {
+            own = PeerHello(host.agent.identity, startingAt: now)
+        }
+
         processes.append(Process(own.name, isServer: isServer, makeCore(own)))
         processes[number].host = host
         begin(number, joining: contact)
@@ -76,7 +86,8 @@ final class SharingNetwork {
         // The time at which a world begins identifies it.
         now = now + .nanoseconds(1)
         var own = process
-        (own.start, own.since) = (now, now)
+        own.start = now
+        own.since = now
         own.launchedAt = now
         own.federation = own.datacenter
         own.company = 1
@@ -86,16 +97,29 @@ final class SharingNetwork {
     private func begin(_ number: Int, joining contact: Int?) {
         let process = processes[number]
         process.joins = contact != nil
-        (process.events, process.isAlone, process.isWaiting) = ([], false, false)
-        queue.schedule(at: now + Sharing.reviewInterval, .review(number, incarnation: process.incarnation))
-        if let contact { connect(number, to: contact, expected: nil) }
+        process.events = []
+        process.isAlone = false
+        process.isWaiting = false
+        queue.schedule(
+            at: now + Sharing.reviewInterval,
+            .review(number, incarnation: process.incarnation)
+        )
+
+        if let contact {
+            connect(number, to: contact, expected: nil)
+        }
     }
 
     func kill(_ number: Int) {
         let process = processes[number]
-        (process.isRunning, process.hangs) = (false, false)
+        process.isRunning = false
+        process.hangs = false
         process.incarnation += 1
-        for contact in process.core.contacts { cut(contact.id, at: number) }
+
+        for contact in process.core.contacts {
+            cut(contact.id, at: number)
+        }
+
         process.host?.hangUpAll()
     }
 
@@ -104,16 +128,27 @@ final class SharingNetwork {
         let process = processes[number]
         process.isRunning = true
         process.core = makeCore(process.core.own)
+
         if var plan = try? process.host?.record.plan() {
-            do { if let peersFile { _ = try plan.recover(from: peersFile) } } catch { violation = error.message }
+            do {
+                if let peersFile {
+                    _ = try plan.recover(from: peersFile)
+                }
+            } catch {
+                violation = error.message
+            }
+
             process.host = SharedHost(plan, now: now)
         }
+
         begin(number, joining: contact)
     }
 
     func heal() {
         isolated = []
-        for process in processes { process.hangs = false }
+        for process in processes {
+            process.hangs = false
+        }
         releaseHeld()
     }
 
@@ -131,7 +166,11 @@ final class SharingNetwork {
                 held.append(event)
                 continue
             }
-            if case .wake(let number) = event { processes[number].wake = now }
+
+            if case .wake(let number) = event {
+                processes[number].wake = now
+            }
+
             queue.schedule(at: now, event)
         }
     }
@@ -139,21 +178,28 @@ final class SharingNetwork {
     // MARK: Connections
 
     /// Makes a process join another one by hand.
-    func join(_ number: Int, to target: Int) { connect(number, to: target, expected: nil) }
+    func join(_ number: Int, to target: Int) {
+        connect(number, to: target, expected: nil)
+    }
 
     private func connect(_ number: Int, to target: Int, expected: String?) {
-        let (near, far) = (lastLink + 1, lastLink + 2)
+        let near = lastLink + 1
+        let far = lastLink + 2
         lastLink += 2
+
         if processes[number].core.own.datacenter != processes[target].core.own.datacenter {
             // Processes of one world call each other at the LAN port.
             wanLinks.formUnion(expected == nil ? [near, far] : [near])
         }
+
         if processes[target].isRunning {
-            (ends[near], ends[far]) = ((far, target), (near, number))
+            ends[near] = (far, target)
+            ends[far] = (near, number)
             send(.opened(far, expected: nil, at: target), over: near, from: number)
         } else {
             send(.closed(near, at: number), over: near, from: target)
         }
+
         tell(number, .opened(near, expected: expected))
     }
 
@@ -173,20 +219,34 @@ final class SharingNetwork {
     private func isHeld(_ event: Event) -> Bool {
         let (link, target): (LinkID, Int)
         switch event {
-        case .message(_, let over, let to): (link, target) = (over, to)
-        case .opened(let over, _, let at), .closed(let over, let at): (link, target) = (over, at)
-        case .wake(let number), .review(let number, _): return processes[number].hangs
-        case .write, .fault, .work: return false
+        case .message(_, let over, let to):
+            link = over
+            target = to
+        case .opened(let over, _, let at), .closed(let over, let at):
+            link = over
+            target = at
+        case .wake(let number), .review(let number, _):
+            return processes[number].hangs
+        case .write, .fault, .work:
+            return false
         }
-        if processes[target].hangs || isolated.contains(target) { return true }
+
+        if processes[target].hangs || isolated.contains(target) {
+            return true
+        }
+
         return ends[link].map { isolated.contains($0.process) } ?? false
     }
 
     // MARK: Time
 
-    func schedule(_ event: Event, after delay: Duration) { queue.schedule(at: now + delay, event) }
+    func schedule(_ event: Event, after delay: Duration) {
+        queue.schedule(at: now + delay, event)
+    }
 
-    func after(_ delay: Duration, _ work: @escaping () -> Void) { schedule(.work(work), after: delay) }
+    func after(_ delay: Duration, _ work: @escaping () -> Void) {
+        schedule(.work(work), after: delay)
+    }
 
     func run(for duration: Duration) {
         let limit = now + duration
@@ -196,15 +256,23 @@ final class SharingNetwork {
                 nextComparison = now + .milliseconds(100)
                 compareCopies()
             }
-            if isHeld(event) { held.append(event) } else { handle(event) }
+
+            if isHeld(event) {
+                held.append(event)
+            } else {
+                handle(event)
+            }
         }
+
         now = limit
     }
 
     private func handle(_ event: Event) {
         switch event {
         case .message(let message, let link, let number):
-            if ends[link] != nil, processes[number].isRunning { tell(number, .received(message, over: link)) }
+            if ends[link] != nil, processes[number].isRunning {
+                tell(number, .received(message, over: link))
+            }
         case .opened(let link, let expected, let number):
             if processes[number].isRunning {
                 tell(number, .opened(link, expected: expected))
@@ -213,18 +281,27 @@ final class SharingNetwork {
             }
         case .closed(let link, let number):
             ends[link] = nil
-            if processes[number].isRunning { tell(number, .closed(link)) }
+            if processes[number].isRunning {
+                tell(number, .closed(link))
+            }
         case .wake(let number):
             let process = processes[number]
             guard process.isRunning, process.wake == now else { return }
             process.wake = nil
             tell(number, .timePassed)
-            if let due = worldDeadline(of: process), due <= now { tell(number, .worldIsDue) }
+            if let due = worldDeadline(of: process), due <= now {
+                tell(number, .worldIsDue)
+            }
         case .review(let number, let incarnation):
             guard processes[number].incarnation == incarnation else { return }
+
             queue.schedule(at: now + Sharing.reviewInterval, .review(number, incarnation: incarnation))
             review(number)
-            if random.below(8) == 0 { checkpoint(at: number) }
+
+            if random.below(8) == 0 {
+                checkpoint(at: number)
+            }
+
             // An agent with `retry_join` tries again.
             let process = processes[number]
             if process.joins, process.core.contacts.isEmpty, process.core.order.members.count < 2 {
@@ -233,9 +310,13 @@ final class SharingNetwork {
             }
         case .write:
             queue.schedule(at: now + random.duration(in: .milliseconds(5)..<(.milliseconds(60))), .write)
-            if writes { write(at: Int(random.below(UInt64(processes.count)))) }
-        case .fault: strike()
-        case .work(let work): work()
+            if writes {
+                write(at: Int(random.below(UInt64(processes.count))))
+            }
+        case .fault:
+            strike()
+        case .work(let work):
+            work()
         }
     }
 
@@ -252,21 +333,32 @@ final class SharingNetwork {
                 states[process.name] = host.state(of: process.name)
                 continue
             }
+
             // A copy of the world knows only those that have joined.
-            if processes[number].living[process.name] == nil { continue }
+            if processes[number].living[process.name] == nil {
+                continue
+            }
+
             var state = ProcessState()
             state.hasServer = process.isServer
             state.isRunning = processes[number].living[process.name] ?? false
             states[process.name] = state
         }
+
         tell(number, .reviewed(states))
     }
 
     private func write(at number: Int) {
         let process = processes[number]
-        guard process.isRunning, !process.hangs, process.core.isShared, !process.isWaiting, !process.isAlone else {
+        guard process.isRunning,
+            !process.hangs,
+            process.core.isShared,
+            !process.isWaiting,
+            !process.isAlone
+        else {
             return
         }
+
         lastWrite += 1
         writers[lastWrite] = process.core.mark
         tell(number, .proposed(.fact(.resolverAnswer(lastWrite, nil))))
@@ -275,13 +367,24 @@ final class SharingNetwork {
     func tell(_ number: Int, _ fact: SharingFact) {
         let process = processes[number]
         process.effects += process.core.handle(fact, at: now, worldTime: now)
-        if process.isBusy { return }
+
+        if process.isBusy {
+            return
+        }
+
         process.isBusy = true
-        while !process.effects.isEmpty { carryOut(process.effects.removeFirst(), process, number) }
+        while !process.effects.isEmpty {
+            carryOut(process.effects.removeFirst(), process, number)
+        }
+
         process.isBusy = false
-        if process.core.mustReportStorage { return tell(number, .storedData) }
+        if process.core.mustReportStorage {
+            return tell(number, .storedData)
+        }
+
         let deadlines = [process.core.nextDeadline, worldDeadline(of: process)].compactMap { $0 }
         guard let next = deadlines.min(), next != process.wake else { return }
+
         process.wake = max(next, now + .nanoseconds(1))
         queue.schedule(at: max(next, now + .nanoseconds(1)), .wake(number))
     }
@@ -299,64 +402,97 @@ final class SharingNetwork {
         case .send(let message, let link):
             guard let end = ends[link] else { return }
             send(.message(message, over: end.link, to: end.process), over: link, from: number)
-        case .close(let link): cut(link, at: number)
+        case .close(let link):
+            cut(link, at: number)
         case .leaveWorld:
-            (process.isWaiting, process.isAlone, process.events, process.living) = (true, false, [], [:])
+            process.isWaiting = true
+            process.isAlone = false
+            process.events = []
+            process.living = [:]
             process.host?.enterWorld(seed: 0, at: now)
         case .bringAgents:
             let records = process.host.map { [$0.record] } ?? []
             tell(number, .proposed(.fact(.joined(process: process.core.own, records))))
         case .begin(let seed, let time):
             process.host?.enterWorld(seed: seed, at: time)
-            (process.events, process.living) = ([], [:])
+            process.events = []
+            process.living = [:]
             add("world \(seed) \(time.nanoseconds)", to: process)
-        case .reset: add("reset", to: process)
-        case .apply(let event, let time, let index): apply(event, at: time, index, process, number)
-        case .save(let snapshot): save(snapshot, at: number)
-        case .load(let snapshot): load(snapshot, into: process)
+        case .reset:
+            add("reset", to: process)
+        case .apply(let event, let time, let index):
+            apply(event, at: time, index, process, number)
+        case .save(let snapshot):
+            save(snapshot, at: number)
+        case .load(let snapshot):
+            load(snapshot, into: process)
         case .serve:
             process.isWaiting = false
             process.host?.serve(process.name)
-        case .review: review(number)
-        case .leaveOthers: process.isAlone = true
-        case .repeatEvents: process.events = []
-        case .returned: process.isAlone = false
-        case .refused, .skipped: violation = "seed \(seed): \(process.name): \(effect)"
+        case .review:
+            review(number)
+        case .leaveOthers:
+            process.isAlone = true
+        case .repeatEvents:
+            process.events = []
+        case .returned:
+            process.isAlone = false
+        case .refused, .skipped:
+            violation = "seed \(seed): \(process.name): \(effect)"
         case .release(let id):
             acknowledged.insert("write \(id.serial)")
             process.host?.release(id)
         case .loseLeader(let id):
             lost.insert(id.serial)
             process.host?.answer(id, .text("EOF", .internalServerError))
-        case .fail(let id): process.host?.answer(id, .text("No cluster leader", .internalServerError))
-        case .failWaiting: break
+        case .fail(let id):
+            process.host?.answer(id, .text("No cluster leader", .internalServerError))
+        case .failWaiting:
+            break
         }
     }
 
-    private func apply(_ event: SharedEvent, at time: Instant, _ index: LogIndex, _ process: Process, _ number: Int) {
+    private func apply(
+        _ event: SharedEvent,
+        at time: Instant,
+        _ index: LogIndex,
+        _ process: Process,
+        _ number: Int
+    ) {
         do {
             for fact in try process.host?.apply(event, at: time, index, mark: process.core.mark) ?? [] {
                 tell(number, fact)
             }
-        } catch { violation = "seed \(seed): \(process.name): \(error)" }
+        } catch {
+            violation = "seed \(seed): \(process.name): \(error)"
+        }
+
         switch event {
         case .fact(.joined(let other, _)):
-            (process.living[other.name], process.isLast) = (true, false)
+            process.living[other.name] = true
+            process.isLast = false
             add("\(other.name) joined \(other.start.nanoseconds)", to: process)
         case .fact(.ended(let name)):
             process.living[name] = false
             add("\(name) ended", to: process)
         case .fact(.resolverAnswer(let count, _)):
             let write = "write \(count)"
-            if process.events.contains(write) { violation = "seed \(seed): \(process.name) has \(write) twice" }
+            if process.events.contains(write) {
+                violation = "seed \(seed): \(process.name) has \(write) twice"
+            }
+
             add(write, to: process)
             // A server that lives in two worlds could lead in both.
-            if process.isLast, processes.count(where: { $0.isServer && process.living[$0.name] == true }) > 1 {
+            if process.isLast,
+                processes.count(where: { $0.isServer && process.living[$0.name] == true }) > 1
+            {
                 violation = "seed \(seed): \(process.name) has \(write) before the others have ended"
             }
+
             // A write succeeds only while most servers live, as in Consul.
             let living = process.living.values.count { $0 }
             guard !process.isAlone, living > process.living.count / 2 else { return }
+
             tell(number, .changedData(index))
             if writers[count] == process.core.mark {
                 tell(number, .answered(RequestID(slot: 0, serial: count), at: index, leader: nil))
@@ -364,11 +500,16 @@ final class SharingNetwork {
         case .continued(let since):
             process.isLast = true
             add("continued \(since.nanoseconds)", to: process)
-        case .time: add("time \(time.nanoseconds)", to: process)
-        case .fact(.request(_, let id, _)): add("request \(id.mark) \(id.serial)", to: process)
-        default: add("\(event)", to: process)
+        case .time:
+            add("time \(time.nanoseconds)", to: process)
+        case .fact(.request(_, let id, _)):
+            add("request \(id.mark) \(id.serial)", to: process)
+        default:
+            add("\(event)", to: process)
         }
     }
 
-    private func add(_ event: String, to process: Process) { process.events.append(event) }
+    private func add(_ event: String, to process: Process) {
+        process.events.append(event)
+    }
 }

@@ -12,9 +12,14 @@ struct SharingNetworkTests {
     private func start(_ names: String, seed: UInt64) -> SharingNetwork {
         let network = SharingNetwork(seed: seed)
         for name in names {
-            network.start(String(name), isServer: name.isLowercase, joining: network.processes.isEmpty ? nil : 0)
+            network.start(
+                String(name),
+                isServer: name.isLowercase,
+                joining: network.processes.isEmpty ? nil : 0
+            )
             network.run(for: .milliseconds(1))
         }
+
         network.run(for: .seconds(2))
         return network
     }
@@ -22,30 +27,43 @@ struct SharingNetworkTests {
     /// Starts three servers and a client agent, each in a process of its own.
     private func startAgents(seed: UInt64) throws -> SharingNetwork {
         let network = SharingNetwork(seed: seed)
-        (network.writes, network.hasFaults) = (false, false)
+        network.writes = false
+        network.hasFaults = false
         let agents = ["a", "b", "c"].map { (name: $0, settings: #""server":true,"bootstrap_expect":3"#) }
         let plans = try WorldPlan.deployed(agents + [(name: "D", settings: #""server":false"#)]).agents
+
         for (number, plan) in plans.enumerated() {
             let host = SharedHost(plan, now: network.now)
             network.start(plan.name, isServer: number < 3, joining: number == 0 ? nil : 0, host: host)
             network.run(for: .milliseconds(20))
         }
+
         network.run(for: .seconds(8))
         return network
     }
 
-    @Test(arguments: Effort.seeds(20)) func processes_agree_andLoseNoAcknowledgedWrite(seed: UInt64) {
+    @Test(arguments: Effort.seeds(20))
+    func processes_agree_andLoseNoAcknowledgedWrite(seed: UInt64) {
         let network = start(seed % 2 == 0 ? "abc" : "abcde", seed: seed)
         network.schedule(.fault, after: .zero)
         network.run(for: .seconds(20))
         expectLessThan(network.converge(), .seconds(15), "seed \(seed): \(network.summary)")
         expectEqual(network.violation, nil)
+
         let lost = network.acknowledged.subtracting(network.processes[0].events)
-        expect(lost.isEmpty, "seed \(seed): \(lost.count) of \(network.acknowledged.count) are lost: \(lost.sorted())")
-        expectGreaterThan(network.acknowledged.count, 100, "seed \(seed): only \(network.acknowledged.count) writes")
+        expect(
+            lost.isEmpty,
+            "seed \(seed): \(lost.count) of \(network.acknowledged.count) are lost: \(lost.sorted())"
+        )
+        expectGreaterThan(
+            network.acknowledged.count,
+            100,
+            "seed \(seed): only \(network.acknowledged.count) writes"
+        )
     }
 
-    @Test(arguments: Effort.seeds(20)) func processes_findBackTogether_afterTheLossOfMost(seed: UInt64) {
+    @Test(arguments: Effort.seeds(20))
+    func processes_findBackTogether_afterTheLossOfMost(seed: UInt64) {
         let network = start("abcD", seed: seed)
         network.keepsMajority = false
         network.schedule(.fault, after: .zero)
@@ -54,7 +72,8 @@ struct SharingNetworkTests {
         expectEqual(network.violation, nil)
     }
 
-    @Test(arguments: Effort.seeds(10)) func clientAgents_goOnTogether_whenTheOnlyServerEnds(seed: UInt64) {
+    @Test(arguments: Effort.seeds(10))
+    func clientAgents_goOnTogether_whenTheOnlyServerEnds(seed: UInt64) {
         let network = start("aBC", seed: seed)
         network.kill(0)
         network.run(for: .seconds(2))
@@ -62,11 +81,13 @@ struct SharingNetworkTests {
         network.run(for: .milliseconds(100))
         expect(network.hasConverged, "seed \(seed): \(network.summary)")
         expectEqual(network.processes[1].living, ["a": false, "B": true, "C": true])
+
         _ = network.converge()
         expectEqual(network.violation, nil)
     }
 
-    @Test(arguments: Effort.seeds(10)) func twoWorlds_becomeOne(seed: UInt64) {
+    @Test(arguments: Effort.seeds(10))
+    func twoWorlds_becomeOne(seed: UInt64) {
         let network = start("ab", seed: seed)
         network.start("c")
         network.start("d", joining: 2)
@@ -77,42 +98,56 @@ struct SharingNetworkTests {
         expectEqual(Set(network.processes.map(\.core.own.since)), [network.processes[0].core.own.since])
     }
 
-    @Test(arguments: Effort.seeds(10)) func newLeader_isThereAtOnce(seed: UInt64) throws {
+    @Test(arguments: Effort.seeds(10))
+    func newLeader_isThereAtOnce(seed: UInt64) throws {
         let network = start("abc", seed: seed)
         network.kill(try require(network.processes.firstIndex { $0.core.leads }))
         network.run(for: .milliseconds(700))
-        expect(network.processes.contains { $0.isRunning && $0.core.leads }, "seed \(seed): \(network.summary)")
+        expect(
+            network.processes.contains { $0.isRunning && $0.core.leads },
+            "seed \(seed): \(network.summary)"
+        )
     }
 
     /// A process that hangs keeps its connections, so only its silence tells the others.
-    @Test(arguments: Effort.seeds(20)) func others_goOn_whenAProcessHangs(seed: UInt64) {
+    @Test(arguments: Effort.seeds(20))
+    func others_goOn_whenAProcessHangs(seed: UInt64) {
         let network = start("abcDE", seed: seed)
         network.isolated = [Int(seed % 5)]
         network.run(for: .seconds(2))
+
         for second in 2..<15 {
             let known = network.acknowledged.count
             network.run(for: .seconds(1))
             expectGreaterThan(
-                network.acknowledged.count, known, "seed \(seed): nothing in second \(second): \(network.summary)")
+                network.acknowledged.count,
+                known,
+                "seed \(seed): nothing in second \(second): \(network.summary)"
+            )
         }
+
         expectLessThan(network.converge(), .seconds(5), "seed \(seed): \(network.summary)")
         expectEqual(network.violation, nil)
     }
 
     /// The process that leads next may be one that the last leader took for hung.
-    @Test(arguments: Effort.seeds(6)) func agent_goesOn_whenItsProcessLeadsAfterAHang(seed: UInt64) throws {
+    @Test(arguments: Effort.seeds(6))
+    func agent_goesOn_whenItsProcessLeadsAfterAHang(seed: UInt64) throws {
         let network = try startAgents(seed: seed)
         let leader = try require(network.processes.firstIndex { $0.core.leads })
-        let (hung, other) = ((leader + 1) % 3, (leader + 2) % 3)
+        let hung = (leader + 1) % 3
+        let other = (leader + 2) % 3
         network.processes[hung].hangs = true
         expect(network.wait { network.isHung(hung, seenBy: other) }, "seed \(seed)")
+
         network.kill(leader)
         network.heal()
         expectEqual(network.deafAgents(), [], "seed \(seed): \(network.summary)")
     }
 
     /// The process that hangs has heard nothing from the others, either, when it goes on.
-    @Test(arguments: Effort.seeds(30)) func othersAgents_goOn_whenTheLeaderHangs(seed: UInt64) throws {
+    @Test(arguments: Effort.seeds(30))
+    func othersAgents_goOn_whenTheLeaderHangs(seed: UInt64) throws {
         let network = start("abc", seed: seed)
         network.run(for: .milliseconds(Int64(seed * 10)))
         network.hang(try require(network.processes.firstIndex { $0.core.leads }), for: .milliseconds(700))
@@ -124,17 +159,21 @@ struct SharingNetworkTests {
     @Test func agent_goesOn_whenItsProcessIsCutOffAfterAHang() throws {
         let network = try startAgents(seed: 1)
         let leader = try require(network.processes.firstIndex { $0.core.leads })
-        let (hung, other) = ((leader + 1) % 3, (leader + 2) % 3)
+        let hung = (leader + 1) % 3
+        let other = (leader + 2) % 3
         network.processes[hung].hangs = true
         expect(network.wait { network.isHung(hung, seenBy: other) })
+
         network.heal()
         expect(network.wait { network.isHung(hung, seenBy: hung) })
+
         network.isolated = [leader, other]
         expect(network.wait { network.processes[hung].isAlone })
         expect(!network.isHung(hung, seenBy: hung))
     }
 
-    @Test(arguments: Effort.seeds(4)) func agents_answer_afterAllFaults(seed: UInt64) throws {
+    @Test(arguments: Effort.seeds(4))
+    func agents_answer_afterAllFaults(seed: UInt64) throws {
         let network = try startAgents(seed: seed)
         network.hasFaults = true
         network.schedule(.fault, after: .zero)
@@ -145,27 +184,35 @@ struct SharingNetworkTests {
     }
 
     /// An HTTP check is critical until its first run. Others learn that from real agents 0.1 to 3 s after their start.
-    @Test(arguments: Effort.seeds(4)) func checks_areCriticalSoon_afterARestart(seed: UInt64) throws {
+    @Test(arguments: Effort.seeds(4))
+    func checks_areCriticalSoon_afterARestart(seed: UInt64) throws {
         let network = try startAgents(seed: seed)
         let check = #"{"HTTP":"http://127.0.0.9/","Interval":"1h","Status":"passing"}"#
         var isAnswered = false
         let event = network.processes[3].host?.ask(
-            1 << 41, "PUT", "/v1/agent/service/register", #"{"Name":"web","Check":\#(check)}"#
+            1 << 41,
+            "PUT",
+            "/v1/agent/service/register",
+            #"{"Name":"web","Check":\#(check)}"#
         ) { _ in isAnswered = true }
+
         network.tell(3, .proposed(try require(event)))
         func has(_ status: HealthStatus) -> Bool {
             let server = network.processes[0].host?.agent.server
             return server?.store.catalog.check("service:web", onNode: "D")?.value.status == status
         }
+
         expect(network.wait { isAnswered && has(.passing) }, "seed \(seed)")
         network.kill(3)
         network.run(for: .seconds(1))
         expect(has(.passing), "seed \(seed)")
+
         network.restart(3, joining: 0)
         expect(network.wait(.milliseconds(3_500)) { has(.critical) }, "seed \(seed)")
     }
 
-    @Test(arguments: Effort.seeds(3)) func restartedProcess_beginsFromASnapshot_withTheSameWorld(seed: UInt64) throws {
+    @Test(arguments: Effort.seeds(3))
+    func restartedProcess_beginsFromASnapshot_withTheSameWorld(seed: UInt64) throws {
         let network = try startAgents(seed: seed)
         let clients = SharedClients(network)
         network.run(for: .seconds(5))
@@ -177,7 +224,11 @@ struct SharingNetworkTests {
         clients.isStopped = true
         _ = network.converge()
         expectGreaterThan(network.loads, loads, "seed \(seed)")
-        expectEqual(Set(network.processes.map { $0.host?.world.cluster.trace.hash }).count, 1, "seed \(seed)")
+        expectEqual(
+            Set(network.processes.map { $0.host?.world.cluster.trace.hash }).count,
+            1,
+            "seed \(seed)"
+        )
         expectEqual(LinearizabilityChecker.check(clients.history), .valid, "seed \(seed)")
         expectGreaterThan(network.processes[0].core.order.raft.log.firstIndex, 100, "seed \(seed)")
     }
@@ -193,17 +244,22 @@ struct SharingNetworkTests {
     }
 
     /// Kills the leader's process at any point of a write.
-    @Test(arguments: Effort.seeds(8)) func write_isNotAcknowledged_withoutALeader(seed: UInt64) throws {
+    @Test(arguments: Effort.seeds(8))
+    func write_isNotAcknowledged_withoutALeader(seed: UInt64) throws {
         let network = try startAgents(seed: seed)
         let clients = SharedClients(network)
         network.run(for: .seconds(1) + network.random.duration(upTo: .milliseconds(200)))
         let leader = try require(network.processes[3].host?.leader, "seed \(seed): \(network.summary)")
         let number = try require(network.processes.firstIndex { $0.name == leader })
         clients.kill(number)
+
         // The last of three servers acknowledges nothing, either. Its lease, its wait for the others and the
         // next review take 1.3 s at most.
         let killsTwo = seed % 2 == 0
-        if killsTwo { clients.kill((number + 1) % 3) }
+        if killsTwo {
+            clients.kill((number + 1) % 3)
+        }
+
         network.run(for: .seconds(4))
         clients.isStopped = true
         _ = network.converge()
@@ -212,7 +268,9 @@ struct SharingNetworkTests {
         expectGreaterThan(clients.acknowledged, 20, "seed \(seed): \(clients.acknowledged)")
         expectLessThan(clients.slowest.time, .seconds(5), "seed \(seed): \(clients.slowest)")
         try expectLessThan(
-            require(clients.firstError), killsTwo ? .milliseconds(1_300) : .milliseconds(300),
-            "seed \(seed): \(String(describing: clients.firstError))")
+            require(clients.firstError),
+            killsTwo ? .milliseconds(1_300) : .milliseconds(300),
+            "seed \(seed): \(String(describing: clients.firstError))"
+        )
     }
 }

@@ -6,7 +6,9 @@ extension TestWorld {
     /// Sends a DNS message. Returns nil if there is no answer yet, and `.some(nil)` if there will be none.
     func sendDNS(_ message: [UInt8], isTCP: Bool = false, client: String = "127.0.0.1") -> [UInt8]?? {
         dnsAnswer = nil
-        embedded.ask(message, at: 0, isTCP: isTCP, client: client) { [unowned self] in dnsAnswer = .some($0) }
+        embedded.ask(message, at: 0, isTCP: isTCP, client: client) { [unowned self] in
+            dnsAnswer = .some($0)
+        }
         return takeDNSAnswer()
     }
 
@@ -17,25 +19,48 @@ extension TestWorld {
     }
 
     /// Asks a DNS question, which must be answered at once.
-    func ask(_ name: String, _ type: DNSType = .a, isTCP: Bool = false, edns: UInt16? = nil, isRecursive: Bool = true)
-        -> DNSMessage
-    {
+    func ask(
+        _ name: String,
+        _ type: DNSType = .a,
+        isTCP: Bool = false,
+        edns: UInt16? = nil,
+        isRecursive: Bool = true
+    ) -> DNSMessage {
         var request = DNSMessage(id: 77, asking: DNSName(name), type)
-        if !isRecursive { request.flags = [] }
+        if !isRecursive {
+            request.flags = []
+        }
+
         if let edns {
             var options = DNSRecord(.root, .opt, ttl: 0, .options([]))
             options.recordClass = edns
             request.additionals = [options]
         }
+
         guard let packet = DNSEncoder.encode(request, compresses: false),
-            case .some(.some(let bytes)) = sendDNS(packet, isTCP: isTCP), let reply = try? DNSDecoder.decode(bytes)
-        else { preconditionFailure("\(name) was not answered at once") }
+            case .some(.some(let bytes)) = sendDNS(packet, isTCP: isTCP),
+            let reply = try? DNSDecoder.decode(bytes)
+        else {
+            preconditionFailure("\(name) was not answered at once")
+        }
+
         return reply
     }
 
     /// Asks any agent a DNS question. Returns the response code and the records, or nil if there is no answer.
-    func askDNS(_ name: String, _ type: DNSType = .a, at agent: String) -> (code: DNSResponseCode?, answers: [String])?
-    { embedded.ask(name, type, at: self[agent].number, within: .seconds(10)).map { ($0.code, $0.answers.map(\.text)) } }
+    func askDNS(
+        _ name: String,
+        _ type: DNSType = .a,
+        at agent: String
+    ) -> (code: DNSResponseCode?, answers: [String])? {
+        embedded.ask(
+            name,
+            type,
+            at: self[agent].number,
+            within: .seconds(10)
+        )
+        .map { ($0.code, $0.answers.map(\.text)) }
+    }
 }
 
 extension EmbeddedWorld {
@@ -44,6 +69,7 @@ extension EmbeddedWorld {
         guard let packet = DNSEncoder.encode(DNSMessage(id: 1, asking: DNSName(name), type), compresses: false) else {
             return nil
         }
+
         var answer: [UInt8]??
         ask(packet, at: agent) { answer = .some($0) }
         _ = advance(within: limit) { answer != nil }

@@ -15,6 +15,7 @@ extension TestWorld {
             let agent = TestWorld(WorldPlan(agents: [plan], seed: 1)).cluster.agents[0]
             try change { try $0.take(.joined(process: process, [AgentRecord(withoutDataOf: agent)])) }
         }
+
         advance(by: .seconds(30))
     }
 }

@@ -19,15 +19,25 @@ struct Answer {
     var status: Int { response?.status.code ?? 0 }
     var text: String { response?.text ?? "" }
     var seconds: Double { Double(after.nanoseconds) / 1e9 }
-    func header(_ name: String) -> String? { response?.headers[HTTPHeader(canonicalizing: name.utf8)] }
+
+    func header(_ name: String) -> String? {
+        response?.headers[HTTPHeader(canonicalizing: name.utf8)]
+    }
 }
 
-extension Response { var text: String { String(decoding: body, as: UTF8.self) } }
+extension Response {
+    var text: String { String(decoding: body, as: UTF8.self) }
+}
 
 /// Requests to the first agent that are answered at once.
 extension TestWorld {
     /// Sends a request and takes its answer.
-    func send(_ method: String, _ target: String, headers: [(String, String)] = [], body: [UInt8] = []) -> Response {
+    func send(
+        _ method: String,
+        _ target: String,
+        headers: [(String, String)] = [],
+        body: [UInt8] = []
+    ) -> Response {
         let id = submit(method, target, headers: headers, body: body)
         guard let response = answers.removeValue(forKey: id)?.response else {
             preconditionFailure("\(method) \(target) did not answer at once")
@@ -41,16 +51,25 @@ extension TestWorld {
     }
 
     /// Returns the JSON document that a GET answers.
-    func json(_ target: String) throws -> JSONValue { try JSONParser.parse(send("GET", target).body) }
+    func json(_ target: String) throws -> JSONValue {
+        try JSONParser.parse(send("GET", target).body)
+    }
 
     /// Sends a PUT, which must be successful.
-    func write(_ target: String, _ body: String = "", in file: StaticString = #filePath, at line: Int = #line) {
+    func write(
+        _ target: String,
+        _ body: String = "",
+        in file: StaticString = #filePath,
+        at line: Int = #line
+    ) {
         let answer = text("PUT", target, body)
         expectEqual(answer.status, 200, "\(target): \(answer.text)", in: file, at: line)
     }
 
     /// Returns the index of a GET's answer.
-    func index(_ target: String) -> UInt64? { send("GET", target).headers[.consulIndex].flatMap(UInt64.init) }
+    func index(_ target: String) -> UInt64? {
+        send("GET", target).headers[.consulIndex].flatMap(UInt64.init)
+    }
 
     /// Creates a session and returns its ID.
     func session(_ body: String = "{}") -> String {
@@ -66,15 +85,27 @@ extension TestWorld {
     /// - Parameter name: the agent's name. Requests below `/sim/` go to the simulation.
     /// - Returns: nil if there is no answer in time, or if the connection broke.
     func send(
-        _ method: String, _ target: String, _ body: String = "", at name: String, within limit: Duration = .seconds(60)
+        _ method: String,
+        _ target: String,
+        _ body: String = "",
+        at name: String,
+        within limit: Duration = .seconds(60)
     ) -> Answer? {
         let start = now
-        return answer(to: submit(method, target, body, at: name), within: limit).map { Answer($0, after: $1 - start) }
+        return answer(
+            to: submit(method, target, body, at: name),
+            within: limit
+        ).map { Answer($0, after: $1 - start) }
     }
 
     /// Sends a request, which must be successful, and returns the JSON document of its answer.
-    @discardableResult func json(
-        _ method: String, _ target: String, _ body: String = "", at name: String, in file: StaticString = #filePath,
+    @discardableResult
+    func json(
+        _ method: String,
+        _ target: String,
+        _ body: String = "",
+        at name: String,
+        in file: StaticString = #filePath,
         line: Int = #line
     ) throws -> JSONValue {
         let answer = try require(send(method, target, body, at: name), in: file, at: line)
@@ -112,9 +143,16 @@ extension TestWorld {
     }
 
     /// Sends a request to an agent. The closure gets the answer, or nil if the connection broke.
-    @discardableResult func send(
-        _ method: String, _ target: String, _ body: String = "", at agent: Int, then: @escaping (Response?) -> Void
-    ) -> RequestID { embedded.send(Self.request(method, target, body), to: agent) { _, response in then(response) } }
+    @discardableResult
+    func send(
+        _ method: String,
+        _ target: String,
+        _ body: String = "",
+        at agent: Int,
+        then: @escaping (Response?) -> Void
+    ) -> RequestID {
+        embedded.send(Self.request(method, target, body), to: agent) { _, response in then(response) }
+    }
 
     /// Sends a request to an agent, or to the simulation if the path begins with `/sim/`.
     func submit(_ request: Request, to agent: Int = 0) -> RequestID {
@@ -124,37 +162,57 @@ extension TestWorld {
     /// Sends a request to an agent, whatever its path, or with nil to the simulation.
     func send(_ request: Request, to agent: Int?) -> RequestID {
         embedded.send(
-            request, to: agent,
+            request,
+            to: agent,
             onPiece: { [unowned self] id, piece in
                 pieces[id, default: []].append(String(decoding: piece, as: UTF8.self))
             },
             answer: { [unowned self] id, response in
                 var response = response
                 // The shell leaves out the body of an answer to HEAD.
-                if request.method == .head { response?.body = [] }
+                if request.method == .head {
+                    response?.body = []
+                }
                 answers[id] = (response, now)
-            })
+            }
+        )
     }
 
     /// Sends the first agent a request as text, which its parser may refuse.
-    func submit(_ method: String, _ target: String, headers: [(String, String)] = [], body: [UInt8] = []) -> RequestID {
+    func submit(
+        _ method: String,
+        _ target: String,
+        headers: [(String, String)] = [],
+        body: [UInt8] = []
+    ) -> RequestID {
         var text = "\(method) \(target) HTTP/1.1\r\nHost: localhost\r\n"
-        for (name, value) in headers { text += "\(name): \(value)\r\n" }
-        if !body.isEmpty { text += "Content-Length: \(body.count)\r\n" }
+        for (name, value) in headers {
+            text += "\(name): \(value)\r\n"
+        }
+
+        if !body.isEmpty {
+            text += "Content-Length: \(body.count)\r\n"
+        }
+
         var parser = RequestParser(remoteAddress: "127.0.0.1:50000")
         (Array((text + "\r\n").utf8) + body).withUnsafeBytes { parser.feed($0) }
+
         switch parser.next(bodyLimit: { bodyLimit(of: $0.request) }) {
-        case .request(let request, _): return submit(request)
+        case .request(let request, _):
+            return submit(request)
         case .refused(let refusal):
             refusals += 1
             let id = RequestID(slot: 0, serial: refusals)
             answers[id] = (Self.response(of: refusal), now)
             return id
-        case .needsMore, .sendContinue: preconditionFailure("\(method) \(target) is no whole request")
+        case .needsMore, .sendContinue:
+            preconditionFailure("\(method) \(target) is no whole request")
         }
     }
 
-    func bodyLimit(of request: Request) -> Int { world.api.bodyLimit(path: request.path, at: cluster.agents[0]) }
+    func bodyLimit(of request: Request) -> Int {
+        world.api.bodyLimit(path: request.path, at: cluster.agents[0])
+    }
 
     private static func response(of refusal: ProtocolRefusal) -> Response {
         var response = Response(status: refusal.status)
@@ -167,9 +225,13 @@ extension TestWorld {
     // MARK: Answers
 
     /// True if the request is unanswered.
-    func isWaiting(_ id: RequestID) -> Bool { answers[id] == nil }
+    func isWaiting(_ id: RequestID) -> Bool {
+        answers[id] == nil
+    }
 
-    func answer(to id: RequestID) -> Response? { answers[id]?.response }
+    func answer(to id: RequestID) -> Response? {
+        answers[id]?.response
+    }
 
     /// Moves the clock until a request is answered, and takes the answer.
     ///
@@ -177,17 +239,23 @@ extension TestWorld {
     func answer(to id: RequestID, within limit: Duration) -> (response: Response, at: Instant)? {
         guard embedded.advance(within: limit, until: { answers[id] != nil }),
             case (let response?, let at)? = answers.removeValue(forKey: id)
-        else { return nil }
+        else {
+            return nil
+        }
         return (response, at)
     }
 
-    func hangUp(_ id: RequestID) { embedded.hangUp(id) }
+    func hangUp(_ id: RequestID) {
+        embedded.hangUp(id)
+    }
 }
 
 extension JSONValue {
     /// A text as it is, anything else as JSON.
     var shown: String {
-        if case .string(let text) = self { return text }
+        if case .string(let text) = self {
+            return text
+        }
         var json = JSONWriter()
         json.value(self)
         return String(decoding: json.bytes, as: UTF8.self)

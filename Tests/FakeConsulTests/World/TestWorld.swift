@@ -64,7 +64,10 @@ final class TestWorld {
 
     /// Starts a single agent.
     convenience init(
-        flags: [String] = ["-dev"], json: String = "{}", seed: UInt64 = 1, disk: MemoryDisk? = nil,
+        flags: [String] = ["-dev"],
+        json: String = "{}",
+        seed: UInt64 = 1,
+        disk: MemoryDisk? = nil,
         now: Instant = startTime
     ) throws {
         var plan = try AgentPlan.forTests(flags: flags, json: json)
@@ -91,7 +94,9 @@ final class TestWorld {
 
     /// Starts servers and clients as deployed ones, without `-dev`. They have a leader.
     static func deployed(servers: Int, clients: Int = 0, seed: UInt64 = 1) throws -> TestWorld {
-        let agents = (1...servers).map { (name: "s\($0)", settings: #""server":true,"bootstrap_expect":\#(servers)"#) }
+        let agents = (1...servers).map {
+            (name: "s\($0)", settings: #""server":true,"bootstrap_expect":\#(servers)"#)
+        }
         let others = (0..<clients).map { (name: "c\($0 + 1)", settings: #""server":false"#) }
         return TestWorld(try .deployed(agents + others, seed: seed))
     }
@@ -105,7 +110,9 @@ final class TestWorld {
 
     // MARK: Time
 
-    func advance(by duration: Duration) { embedded.advance(by: duration) }
+    func advance(by duration: Duration) {
+        embedded.advance(by: duration)
+    }
 
     /// Moves the clock until the condition holds. Returns how long it took, or nil if it did not hold in time.
     func advance(upTo limit: Duration, until condition: () -> Bool) -> Duration? {
@@ -123,31 +130,47 @@ final class TestWorld {
     private func carryOut(_ effect: Effect) {
         onEffect(effect)
         switch effect {
-        case .stop(let agent, _): cluster.crash(cluster.agents[agent])
-        case .keep(_, let change): disk.keep(change)
-        case .file(_, let file): files.append(file)
-        case .probe(let id, let request): world.report(.probe(id, result(of: request)))
-        case .askResolver(let call): resolverCalls.append(call)
-        case .command(let id, let order): commands.append((id, order))
-        case .relay(let id, let request): relayed.append((id, request))
+        case .stop(let agent, _):
+            cluster.crash(cluster.agents[agent])
+        case .keep(_, let change):
+            disk.keep(change)
+        case .file(_, let file):
+            files.append(file)
+        case .probe(let id, let request):
+            world.report(.probe(id, result(of: request)))
+        case .askResolver(let call):
+            resolverCalls.append(call)
+        case .command(let id, let order):
+            commands.append((id, order))
+        case .relay(let id, let request):
+            relayed.append((id, request))
         case .fetch(let agent, let request):
             fetches.append((agent, request))
-            if holdsFetches { break }
+            if holdsFetches {
+                break
+            }
             world.report(.fetched(agent: agent, request, documents[request.url] ?? .refused(request)))
-        case .hangUp(let id, let manner, _): hangUps[id] = manner
-        case .closePort(let agent): deaf[agent] = true
-        case .openPort(let agent): deaf[agent] = false
-        default: break
+        case .hangUp(let id, let manner, _):
+            hangUps[id] = manner
+        case .closePort(let agent):
+            deaf[agent] = true
+        case .openPort(let agent):
+            deaf[agent] = false
+        default:
+            break
         }
     }
 
     /// Changes the world directly, and carries out the effects.
-    @discardableResult func change<Result>(_ body: (World) throws -> Result) rethrows -> Result {
+    @discardableResult
+    func change<Result>(_ body: (World) throws -> Result) rethrows -> Result {
         defer { embedded.carryOut() }
         return try body(world)
     }
 
-    func commandReported(_ id: CommandID, _ news: CommandNews) { change { $0.report(.command(id, news)) } }
+    func commandReported(_ id: CommandID, _ news: CommandNews) {
+        change { $0.report(.command(id, news)) }
+    }
 
     /// Answers the last request for an external server; nil if the server cannot be reached.
     func answerRelayed(_ answer: Response?) {
@@ -160,7 +183,9 @@ final class TestWorld {
         change { $0.report(.resolverAnswer(call.number, bytes)) }
     }
 
-    func setTarget(address: String, status: Int) { targets[address] = status }
+    func setTarget(address: String, status: Int) {
+        targets[address] = status
+    }
 
     /// A target answers HTTP with its status, and takes connections; nobody listens anywhere else.
     private func result(of request: ProbeRequest) -> ProbeResult {
@@ -176,10 +201,14 @@ final class TestWorld {
             return ProbeResult(status: health, output: "HTTP GET \(probe.url): \(line) Output: \(body)")
         case .tcp(let address, _):
             if targets[address] == nil {
-                return ProbeResult(status: .critical, output: "dial tcp \(address): connect: connection refused")
+                return ProbeResult(
+                    status: .critical,
+                    output: "dial tcp \(address): connect: connection refused"
+                )
             }
             return ProbeResult(status: .passing, output: "TCP connect \(address): Success")
-        case .udp, .script, .h2Ping, .grpc: return ProbeResult(status: .passing, output: "")
+        case .udp, .script, .h2Ping, .grpc:
+            return ProbeResult(status: .passing, output: "")
         }
     }
 }

@@ -30,14 +30,25 @@ struct AlertTestTests {
                     exp: nil
                     got: nil
             """#
+
         let samples = try Promtool.read(output)
-        expectEqual(samples.map(\.expression), ["ALERTS", "ALERTS", #"x{a="b"}"#, #"x{a="b"}"#, #"x{a="b"}"#])
-        expectEqual(samples.map(\.time), [.seconds(75), .seconds(75), .seconds(30), .seconds(30), .seconds(30)])
+        expectEqual(
+            samples.map(\.expression),
+            ["ALERTS", "ALERTS", #"x{a="b"}"#, #"x{a="b"}"#, #"x{a="b"}"#]
+        )
+        expectEqual(
+            samples.map(\.time),
+            [.seconds(75), .seconds(75), .seconds(30), .seconds(30), .seconds(30)]
+        )
         expectEqual(samples[0]["alertname"], #"A, "B""#)
         expect(samples[2].value.isNaN)
         expectEqual(samples.suffix(2).map(\.value), [.infinity, -0.25])
-        #expect(throws: SettingError.self) { try Promtool.read("expr: \"x\", time: 1s,\n got: something else") }
-        #expect(throws: SettingError.self) { try Promtool.read("expr: \"ALERTS\", time: 1s, err: too many") }
+        #expect(throws: SettingError.self) {
+            try Promtool.read("expr: \"x\", time: 1s,\n got: something else")
+        }
+        #expect(throws: SettingError.self) {
+            try Promtool.read("expr: \"ALERTS\", time: 1s, err: too many")
+        }
     }
 
     @Test func curve_keepsChanges_andHasALimit() throws {
@@ -48,9 +59,11 @@ struct AlertTestTests {
             }
             return AlertHistory(of: rule, marked: "0", in: samples, extremes: [], every: .seconds(1))
         }
+
         let flat = history([1, 1, 1, 1, 0, .nan, 1, 1])
         expectEqual(flat.curves.first?.points.map(\.at), [0, 3, 4, 6, 7].map { .seconds($0) })
         expect(!flat.isCut)
+
         let long = history((0..<5_000).map { Double($0) })
         let points = try require(long.curves.first).points
         expect(long.isCut)
@@ -61,34 +74,55 @@ struct AlertTestTests {
     @Test func series_end_whenTheAgentIsDown() throws {
         let testbed = try Testbed(
             simulation: ["servers": "1", "clients": "1"],
-            configuration: #"telemetry { prometheus_retention_time = "1h" disable_hostname = true }"#, seed: 1)
+            configuration: #"telemetry { prometheus_retention_time = "1h" disable_hostname = true }"#,
+            seed: 1
+        )
+
         let scraping = Scraping(hasClients: true, hasExporter: true)
         let names: Set = ["consul_raft_leader", "consul_server_isLeader"]
         let log = ScrapeLog(testbed, ScrapeLog.Plan(scraping: scraping, token: "", metrics: names))
         testbed.advance(by: .seconds(20))
         testbed.send(
-            "POST", "/sim/v1/faults", Array(#"{"kind":"crash","selector":"s1"}"#.utf8), to: nil, within: .seconds(1)
+            "POST",
+            "/sim/v1/faults",
+            Array(#"{"kind":"crash","selector":"s1"}"#.utf8),
+            to: nil,
+            within: .seconds(1)
         ) { _ in }
+
         testbed.advance(by: .seconds(35))
         log.end()
         var series: [String: String] = [:]
-        for element in log.inputSeries.elements { series[element["series"]?.text ?? ""] = element["values"]?.text }
+        for element in log.inputSeries.elements {
+            series[element["series"]?.text ?? ""] = element["values"]?.text
+        }
+
         expectEqual(series[#"up{instance="s1:8500",job="consul"}"#], "1 1 0 0")
         expectEqual(series[#"up{instance="c1:8500",job="consul"}"#], "1 1 1 1")
         expectEqual(series[#"consul_server_isLeader{instance="s1:8500",job="consul"}"#], "1 1 stale")
-        expectEqual(series[#"consul_raft_leader{instance="c1:9107",job="consul_exporter"}"#]?.hasPrefix("1 1"), true)
+        expectEqual(
+            series[#"consul_raft_leader{instance="c1:9107",job="consul_exporter"}"#]?.hasPrefix("1 1"),
+            true
+        )
     }
 
     /// Alerts of one name are told apart, and their states become spans of time.
     @Test func states_becomeSpans() throws {
         let file = try Self.rules(("A", "x > 1", "0s"), ("A", "y > 1", "0s"))
         expectEqual(
-            file.marked["groups"]?.elements.first?["rules"]?.elements.last?["labels"]?["fake_consul_rule"]?.text, "1")
+            file.marked["groups"]?.elements.first?["rules"]?.elements.last?["labels"]?["fake_consul_rule"]?.text,
+            "1"
+        )
+
         let samples = [15, 30, 60, 75, 105].map { time in
             Promtool.Sample(
-                expression: "ALERTS", time: .seconds(time),
-                labels: [("alertstate", time == 15 ? "pending" : "firing"), ("fake_consul_rule", "1")], value: 1)
+                expression: "ALERTS",
+                time: .seconds(time),
+                labels: [("alertstate", time == 15 ? "pending" : "firing"), ("fake_consul_rule", "1")],
+                value: 1
+            )
         }
+
         let histories = file.alerts.enumerated().map { number, rule in
             AlertHistory(of: rule, marked: "\(number)", in: samples, extremes: [], every: .seconds(15))
         }
@@ -98,14 +132,22 @@ struct AlertTestTests {
         expect(histories[0].firing.isEmpty)
     }
 
-    @Test(.enabled(if: hasPromtool, "needs promtool")) func unknownAlert_isRefused() throws {
+    @Test(.enabled(if: hasPromtool, "needs promtool"))
+    func unknownAlert_isRefused() throws {
         let file = try Self.rules(("NoLeader", "x > 1", "0s"))
-        let error = #expect(throws: SettingError.self) { try AlertTest(file, alerts: ["NoLeadr"], AlertTest.Options()) }
+        let error = #expect(throws: SettingError.self) {
+            try AlertTest(file, alerts: ["NoLeadr"], AlertTest.Options())
+        }
         expectEqual(error?.reason, #"a.yml has no alert "NoLeadr"; did you mean NoLeader?"#)
     }
 
-    @Test(.enabled(if: hasPromtool, "needs promtool")) func alertsThatWatchSomethingElse_areLeftOut() throws {
-        let file = try Self.rules(("Down", "up == 0", "0s"), ("DiskFull", "node_filesystem_avail_bytes < 100", "0s"))
+    @Test(.enabled(if: hasPromtool, "needs promtool"))
+    func alertsThatWatchSomethingElse_areLeftOut() throws {
+        let file = try Self.rules(
+            ("Down", "up == 0", "0s"),
+            ("DiskFull", "node_filesystem_avail_bytes < 100", "0s")
+        )
+
         let test = try AlertTest(file, AlertTest.Options())
         expectEqual(test.alerts.map(\.rule.name), ["Down"])
         expectEqual(test.others, ["DiskFull"])
@@ -115,7 +157,10 @@ struct AlertTestTests {
     private static let hasPromtool = (try? Promtool.require()) != nil
 
     private static func play(
-        _ file: RuleFile, in scenario: String, seeds: Int, share: Int = 100,
+        _ file: RuleFile,
+        in scenario: String,
+        seeds: Int,
+        share: Int = 100,
         _ scraping: Scraping = Scraping(hidesHostname: true)
     ) throws -> AlertReport {
         var options = AlertTest.Options(scraping)
@@ -125,30 +170,49 @@ struct AlertTestTests {
     }
 
     /// The servers elect a new leader within seconds, but the crashed one stays away.
-    @Test(.enabled(if: hasPromtool, "needs promtool")) func crashedLeader_raisesOneAlert() throws {
+    @Test(.enabled(if: hasPromtool, "needs promtool"))
+    func crashedLeader_raisesOneAlert() throws {
         let file = try Self.rules(
-            ("Down", #"up{job="consul"} == 0"#, "1m"), ("NoLeader", "sum(consul_server_isLeader) != 1", "1m"),
-            ("Always", "consul_server_isLeader >= 0", "0s"), ("Missing", "count(consul_server_isLeader) < 3", "0s"),
-            ("Changes", "sum(increase(consul_raft_state_leader[5m])) > 4", "0s"), ("Late", "up == 0", "10m"),
+            ("Down", #"up{job="consul"} == 0"#, "1m"),
+            ("NoLeader", "sum(consul_server_isLeader) != 1", "1m"),
+            ("Always", "consul_server_isLeader >= 0", "0s"),
+            ("Missing", "count(consul_server_isLeader) < 3", "0s"),
+            ("Changes", "sum(increase(consul_raft_state_leader[5m])) > 4", "0s"),
+            ("Late", "up == 0", "10m"),
             ("OtherJob", #"up{job="consul-servers"} == 0"#, "0s"),
             ("Slower", "max(consul_raft_last_index) > on() 9 * max(consul_raft_last_index)", "0s"),
             ("OldLog", "increase(consul_raft_boltdb_totalReadTxn[5m]) >= 0", "0s"),
-            ("NewLog", "sum(increase(consul_raft_wal_log_appends[1m])) > 1e6", "0s"))
+            ("NewLog", "sum(increase(consul_raft_wal_log_appends[1m])) > 1e6", "0s")
+        )
+
         let report = try Self.play(file, in: "leader-loss", seeds: 1)
-        let (down, missing) = (report.alerts[0], report.alerts[3])
+        let down = report.alerts[0]
+        let missing = report.alerts[3]
         let after = try require(down.scenarios[0].firesAfter)
         expect(after.lowerBound, isIn: Duration.seconds(60)...Duration.seconds(90))
+
         // The fault lasts five minutes longer than the longest alert waits.
         let clears = try require(down.scenarios[0].clearsAfter)
         expect(clears.lowerBound, isIn: Duration.seconds(900)...Duration.seconds(930))
         expectEqual(missing.scenarios[0].fired, 1)
+
         let problems = report.alerts.map { $0.problem ?? "" }
         expectEqual(
             problems,
             [
-                "", "never fires", "fires before the fault, when nothing is wrong", "", "never fires", "",
-                "never fires", "never fires", "never fires", "never fires",
-            ])
+                "",
+                "never fires",
+                "fires before the fault, when nothing is wrong",
+                "",
+                "never fires",
+                "",
+                "never fires",
+                "never fires",
+                "never fires",
+                "never fires",
+            ]
+        )
+
         let closest = report.alerts.map { $0.closest ?? "" }
         expect(closest[1], hasPrefix: "closest in leader-loss, where", closest[1])
         expect(closest[4], hasPrefix: "closest in leader-loss, where sum(increase(", closest[4])
@@ -156,7 +220,12 @@ struct AlertTestTests {
         expectEqual(closest[6], #"up{job="consul-servers"} never has a value"#)
         expect(closest[7], hasSuffix: "never > 0", closest[7])
         expectEqual(closest[8], "increase(consul_raft_boltdb_totalReadTxn[5m]) never has a value")
-        expect(closest[9], contains: "where sum(increase(consul_raft_wal_log_appends[1m])) was from", closest[9])
+        expect(
+            closest[9],
+            contains: "where sum(increase(consul_raft_wal_log_appends[1m])) was from",
+            closest[9]
+        )
+
         // The reason is there once, whatever the number of scenarios.
         expectEqual(report.description.split(separator: "fires before the fault").count, 2)
         expect(report.junit, contains: #"tests="10" failures="7""#)
@@ -164,7 +233,8 @@ struct AlertTestTests {
     }
 
     /// The counter is 0 only on servers that have never led, so it depends on the seed which one survives.
-    @Test(.enabled(if: hasPromtool, "needs promtool")) func silentSeeds_failTheAlert() throws {
+    @Test(.enabled(if: hasPromtool, "needs promtool"))
+    func silentSeeds_failTheAlert() throws {
         let file = try Self.rules(("NoLeader", "max(consul_raft_state_leader) == 0", "0s"))
         let report = try Self.play(file, in: "quorum-loss", seeds: 10)
         let summary = report.alerts[0].scenarios[0]
@@ -173,13 +243,15 @@ struct AlertTestTests {
         expect(!report.isGood)
         expect(report.junit, contains: #"failures="1""#)
         expect(report.description, contains: "such as seed \(summary.silentSeeds[0])")
+
         let lenient = try Self.play(file, in: "quorum-loss", seeds: 10, share: summary.fired * 10)
         expect(lenient.isGood)
         expect(lenient.description, contains: "may not work")
     }
 
     /// Real configurations have other names, and rules use them.
-    @Test(.enabled(if: hasPromtool, "needs promtool")) func configuredJobs_areScraped() throws {
+    @Test(.enabled(if: hasPromtool, "needs promtool"))
+    func configuredJobs_areScraped() throws {
         let configuration = """
             global: {scrape_interval: 30s, evaluation_interval: 10s}
             scrape_configs:
@@ -191,13 +263,16 @@ struct AlertTestTests {
                   - targets: ["consul-1:8500", "consul-2:8500", "consul-3:8500", "consul-4:8500", "consul-5:8500"]
                     labels: {env: prod, datacenter: "ber\\"lin"}
             """
+
         var scraping = try Scraping(parsing: Array(configuration.utf8), name: "prometheus.yml")
         scraping.hidesHostname = true
         let file = try Self.rules(
             ("Down", #"up{job="consul-servers", instance=~"consul-.:8500", env="prod"} == 0"#, "0s"),
             ("Missing", "count(consul_server_isLeader) < 5", "0s"),
             ("Members", #"max(consul_members_servers{exported_datacenter="dc1"}) < 5"#, "0s"),
-            ("NodeDown", #"up{job="node"} == 0"#, "0s"))
+            ("NodeDown", #"up{job="node"} == 0"#, "0s")
+        )
+
         let report = try Self.play(file, in: "leader-loss", seeds: 1, scraping)
         expectEqual(report.alerts.map { $0.problem ?? "" }, ["", "", ""], "\(report)")
         expectEqual(report.test.others, ["NodeDown"])

@@ -8,9 +8,16 @@ import Testing
 
 /// A hundred mistakes in rule files. Each is told with its place.
 struct BrokenRuleFileTests {
-    @Test(arguments: mistakes) func mistake_isExplained(_ file: String, _ explanation: String) {
-        let error = #expect(throws: SettingError.self) { try RuleFile(parsing: Array(file.utf8), name: "a.yml") }
-        expectEqual(error?.reason.hasPrefix("a.yml:" + explanation), true, "\(file): \(error?.reason ?? "")")
+    @Test(arguments: mistakes)
+    func mistake_isExplained(_ file: String, _ explanation: String) {
+        let error = #expect(throws: SettingError.self) {
+            try RuleFile(parsing: Array(file.utf8), name: "a.yml")
+        }
+        expectEqual(
+            error?.reason.hasPrefix("a.yml:" + explanation),
+            true,
+            "\(file): \(error?.reason ?? "")"
+        )
     }
 
     private static let mistakes = table.split(separator: "\n").map { line in
@@ -18,10 +25,14 @@ struct BrokenRuleFileTests {
         let start = "groups:\n- name: a\n  rules:\n  - "
         let file: String
         switch parts[0].prefix(5) {
-        case "RULE ": file = start + "{" + parts[0].dropFirst(5) + "}"
-        case "EXPR ": file = start + "alert: A\n    expr: '" + parts[0].dropFirst(5) + "'"
-        default: file = parts[0].split(separator: "\\n", omittingEmptySubsequences: false).joined(separator: "\n")
+        case "RULE ":
+            file = start + "{" + parts[0].dropFirst(5) + "}"
+        case "EXPR ":
+            file = start + "alert: A\n    expr: '" + parts[0].dropFirst(5) + "'"
+        default:
+            file = parts[0].split(separator: "\\n", omittingEmptySubsequences: false).joined(separator: "\n")
         }
+
         return (file, parts[1])
     }
 

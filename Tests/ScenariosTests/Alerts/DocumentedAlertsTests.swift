@@ -12,7 +12,10 @@ struct DocumentedAlertsTests {
     private static let scraping = Scraping(hasExporter: true, hidesHostname: true)
 
     @Test func alerts_haveNoFindings() throws {
-        let file = try RuleFile(parsing: Fixtures.file("docs/alerts/consul-alerts.yml"), name: "consul-alerts.yml")
+        let file = try RuleFile(
+            parsing: Fixtures.file("docs/alerts/consul-alerts.yml"),
+            name: "consul-alerts.yml"
+        )
         expectAtLeast(file.alerts.count, 5)
         expect(RuleLint.check(file, Self.scraping).isEmpty)
     }
@@ -23,6 +26,7 @@ struct DocumentedAlertsTests {
             dashboard["panels"]?.elements.flatMap { $0["targets"]?.elements ?? [] }.compactMap { $0["expr"]?.text }
             ?? []
         expectAtLeast(queries.count, 20)
+
         for query in queries {
             let expression = query.replacingOccurrences(of: "$__rate_interval", with: "1m")
             let rule: JSONValue = ["record": "a:b", "expr": .string(expression)]
@@ -54,7 +58,11 @@ struct DocumentedAlertsTests {
         scraping.hidesHostname = true
         expect(scraping.hasAgents)
         expect(scraping.hasExporter)
-        let file = try RuleFile(parsing: Fixtures.file("docs/alerts/consul-alerts.yml"), name: "consul-alerts.yml")
+
+        let file = try RuleFile(
+            parsing: Fixtures.file("docs/alerts/consul-alerts.yml"),
+            name: "consul-alerts.yml"
+        )
         expectEqual(RuleLint.check(file, scraping).map(\.reason), [])
     }
 

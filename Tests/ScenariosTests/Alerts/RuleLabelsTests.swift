@@ -18,12 +18,28 @@ struct RuleLabelsTests {
         expectEqual(
             findings.map { $0.reason.split(separator: "; ").last.map(String.init) ?? "" },
             [
-                "use method", "use member", "use service_name", "use status", "use service_name", "use service_name",
-                "use node", "use path", "use member", "use version", "use check", "use role", "use member",
-                "use service_name", "it has service_id, node and service_name", "add by (node)", "use datacenter",
-                "it has only those of its target, such as instance", "use network",
+                "use method",
+                "use member",
+                "use service_name",
+                "use status",
+                "use service_name",
+                "use service_name",
+                "use node",
+                "use path",
+                "use member",
+                "use version",
+                "use check",
+                "use role",
+                "use member",
+                "use service_name",
+                "it has service_id, node and service_name",
+                "add by (node)",
+                "use datacenter",
+                "it has only those of its target, such as instance",
+                "use network",
                 "it has those with a value in its selector",
-            ])
+            ]
+        )
     }
 
     /// Metrics, targets, aggregations, functions, operators and recording rules all add labels.
@@ -45,18 +61,31 @@ struct RuleLabelsTests {
                   summary: "{{ $value }}"
                   description: '{{ index $labels "node" }} {{ .Labels.host }}'
             """
-        let findings = RuleLint.check(try RuleFile(parsing: Array(text.utf8), name: "a.yml"), Self.scraping)
+
+        let findings = RuleLint.check(
+            try RuleFile(parsing: Array(text.utf8), name: "a.yml"),
+            Self.scraping
+        )
         expectEqual(findings.map(\.kind), [.gap, .gap])
         expectEqual(findings.map(\.line), [8, 8])
         expectEqual(
-            findings.first?.text, "has a gap in its text: consul_serf_lan_member_status has no label node; use member")
+            findings.first?.text,
+            "has a gap in its text: consul_serf_lan_member_status has no label node; use member"
+        )
     }
 
     @Test func misspelledQuantile_hasTheRightLabel() throws {
-        let rule: JSONValue = ["alert": "A", "expr": #"consul_raft_leader_lastContact{quantil="0.9"} > 200"#]
+        let rule: JSONValue = [
+            "alert": "A",
+            "expr": #"consul_raft_leader_lastContact{quantil="0.9"} > 200"#,
+        ]
+
         let file: JSONValue = ["groups": .array([["name": "a", "rules": .array([rule])]])]
         let findings = RuleLint.check(try RuleFile(parsing: file.json, name: "a.yml"), Self.scraping)
-        expectEqual(findings.map(\.reason), ["consul_raft_leader_lastContact has no label quantil; use quantile"])
+        expectEqual(
+            findings.map(\.reason),
+            ["consul_raft_leader_lastContact has no label quantil; use quantile"]
+        )
     }
 
     /// With Prometheus' configuration, its labels are known.
@@ -69,16 +98,23 @@ struct RuleLabelsTests {
                 static_configs: [{targets: ["a:8500"], labels: {rack: r1}}]
                 relabel_configs: [{source_labels: [__address__], target_label: machine}]
             """
+
         var scraping = try Scraping(parsing: Array(configuration.utf8), name: "prometheus.yml")
         scraping.hidesHostname = true
+
         func findings(_ label: String, _ scraping: Scraping) throws -> [String] {
-            let rule: JSONValue = ["alert": "A", "expr": .string("max by (\(label)) (consul_raft_last_index) > 9")]
+            let rule: JSONValue = [
+                "alert": "A",
+                "expr": .string("max by (\(label)) (consul_raft_last_index) > 9"),
+            ]
             let file: JSONValue = ["groups": .array([["name": "a", "rules": .array([rule])]])]
             return RuleLint.check(try RuleFile(parsing: file.json, name: "a.yml"), scraping).map(\.reason)
         }
+
         for label in ["rack", "machine", "cluster", "instance"] {
             try expectEqual(findings(label, scraping), [], label)
         }
+
         try expectEqual(findings("pod", scraping).count, 1)
         try expectEqual(findings("pod", Self.scraping), [])
         try expectEqual(findings("rack", Self.scraping).count, 1)
@@ -88,7 +124,8 @@ struct RuleLabelsTests {
     @Test(arguments: [
         ("1.16", "consul_raft_boltdb_storeLogs_count", "consul_raft_wal_log_appends"),
         ("1.22", "consul_raft_wal_log_appends", "consul_raft_boltdb_storeLogs_count"),
-    ]) func release_hasItsOwnMetrics(_ release: String, _ known: String, _ unknown: String) throws {
+    ])
+    func release_hasItsOwnMetrics(_ release: String, _ known: String, _ unknown: String) throws {
         var scraping = Self.scraping
         scraping.release = ConsulRelease(release)
         let rules = [known, unknown].map { name -> JSONValue in

@@ -19,20 +19,33 @@ struct RuleLintTests {
         (
             "consul:leader:sum < 1",
             "may not work: no rule here records consul:leader:sum; did you mean consul:leaders:sum?"
-        ), ("consul:leaders:sum < 1", ""), ("consul:applied:rate1m > 1", ""), ("other:metric > 1", ""),
+        ),
+        ("consul:leaders:sum < 1", ""),
+        ("consul:applied:rate1m > 1", ""),
+        ("other:metric > 1", ""),
         ("consul:applies:max > 9", "may not work: consul_raft_apply counts since the agent's start"),
-        ("increase(consul:applies:max[5m]) > 9", ""), ("consul:applied:rate5m > 9", ""),
+        ("increase(consul:applies:max[5m]) > 9", ""),
+        ("consul:applied:rate5m > 9", ""),
         ("consul:servers < 3", "always fires: besides its values, consul_members_servers has a series"),
-        (#"consul:servers{datacenter="dc1"} < 3"#, ""), ("consul:nope > 1", "never fires: consul_nope exists nowhere"),
-    ]) func alertsOnRecordedMetrics(_ expression: String, _ finding: String) throws {
+        (#"consul:servers{datacenter="dc1"} < 3"#, ""),
+        ("consul:nope > 1", "never fires: consul_nope exists nowhere"),
+    ])
+    func alertsOnRecordedMetrics(_ expression: String, _ finding: String) throws {
         let records = [
-            ("consul:leaders:sum", "sum(consul_server_isLeader)"), ("consul:applies:max", "max(consul_raft_apply)"),
-            ("consul:applied:rate5m", "rate(consul_raft_apply[5m])"), ("consul:servers", "consul_members_servers"),
+            ("consul:leaders:sum", "sum(consul_server_isLeader)"),
+            ("consul:applies:max", "max(consul_raft_apply)"),
+            ("consul:applied:rate5m", "rate(consul_raft_apply[5m])"),
+            ("consul:servers", "consul_members_servers"),
             ("consul:nope", "consul_nope"),
         ].map { name, expression -> JSONValue in ["record": .string(name), "expr": .string(expression)] }
+
         let alert: JSONValue = ["alert": "A", "expr": .string(expression)]
         let file: JSONValue = ["groups": .array([["name": "a", "rules": .array(records + [alert])]])]
-        let findings = RuleLint.check(try RuleFile(parsing: file.json, name: "a.yml"), Scraping(hidesHostname: true))
+        let findings = RuleLint.check(
+            try RuleFile(parsing: file.json, name: "a.yml"),
+            Scraping(hidesHostname: true)
+        )
+
         let found = findings.first { $0.rule == "A" }?.text ?? ""
         expect(finding.isEmpty ? found.isEmpty : found.hasPrefix(finding), "\(found)")
     }
@@ -44,7 +57,8 @@ struct RuleLintTests {
         (#"max(consul_leader_replication_acl_tokens_status{dc="dc2"}) == 0"#, ""),
         ("consul_session_ttl_active < 1", "always fires: consul_session_ttl_active is 0 on agents that have never led"),
         (#"consul_agent_tls_cert_expiry{instance="a:8500"} < 604800"#, ""),
-    ]) func gaugesThatSomeAgentsNeverSet(_ expression: String, _ finding: String) throws {
+    ])
+    func gaugesThatSomeAgentsNeverSet(_ expression: String, _ finding: String) throws {
         let found = try lint(expression, Scraping(hidesHostname: true))
         expect(finding.isEmpty ? found.isEmpty : found.hasPrefix(finding), "\(found)")
     }
@@ -71,21 +85,26 @@ struct RuleLintTests {
                     + "use consul_health_node_status{status=\"critical\"} of consul_exporter",
                 "24:5 ConsulLeaderElectionTimeout always fires: consul_autopilot_healthy is always 0 "
                     + "without telemetry.disable_hostname: agents put their host name into the names of gauges",
-            ])
+            ]
+        )
     }
 
     @Test(arguments: [
-        ("consul_up == 0", ""), ("consul_raft_peers < 3", ""), ("sum(consul_raft_leader) == 0", ""),
+        ("consul_up == 0", ""),
+        ("consul_raft_peers < 3", ""),
+        ("sum(consul_raft_leader) == 0", ""),
         (#"consul_health_node_status{status="critical"} == 1"#, ""),
         (#"consul_health_node_status{status="failed"} == 1"#, "never fires: the label status"),
         (
             #"consul_health_node_status{chek="x"} == 1"#,
             "never fires: consul_health_node_status has no label chek; use check"
-        ), (#"consul_health_node_status{cluster="x", job="y"} == 1"#, ""),
+        ),
+        (#"consul_health_node_status{cluster="x", job="y"} == 1"#, ""),
         (
             "histogram_quantile(0.99, consul_rpc_request_time) > 1",
             "never fires: consul_rpc_request_time exists nowhere"
-        ), ("histogram_quantile(0.99, rate(consul_api_http[5m])) > 1", "never fires: histogram_quantile needs buckets"),
+        ),
+        ("histogram_quantile(0.99, rate(consul_api_http[5m])) > 1", "never fires: histogram_quantile needs buckets"),
         (
             #"consul_api_http{quantile="0.95"} > 200"#,
             "never fires: the label quantile of consul_api_http is 0.5, 0.9 or 0.99"
@@ -93,34 +112,50 @@ struct RuleLintTests {
         (
             "rate(consul_http_request_count[5m]) > 1",
             "never fires: consul_http_request_count exists nowhere; use consul_api_http"
-        ), ("consul_raft_leadr == 0", "never fires: consul_raft_leadr exists nowhere; use consul_raft_leader of"),
+        ),
+        ("consul_raft_leadr == 0", "never fires: consul_raft_leadr exists nowhere; use consul_raft_leader of"),
         ("absent(consul_node_health_critical)", "always fires: consul_node_health_critical exists nowhere"),
-        ("absent(consul_up)", ""), ("consul_nope > 0 or consul_up == 0", "may not work: consul_nope exists"),
-        ("consul_nope > 0 and consul_up == 0", "never fires: consul_nope"), ("up unless consul_nope", "may not work"),
-        ("1", "always fires: it compares no metric"), ("node_load1 > 3", ""), ("consul_server_isLeader == 0", ""),
+        ("absent(consul_up)", ""),
+        ("consul_nope > 0 or consul_up == 0", "may not work: consul_nope exists"),
+        ("consul_nope > 0 and consul_up == 0", "never fires: consul_nope"),
+        ("up unless consul_nope", "may not work"),
+        ("1", "always fires: it compares no metric"),
+        ("node_load1 > 3", ""),
+        ("consul_server_isLeader == 0", ""),
         ("rate(consul_raft_apply[5m]) == 0", ""),
         ("max(consul_raft_state_leader) == 0", "may not work: consul_raft_state_leader counts since the agent's start"),
         ("3 < consul_kvs_apply_count", "may not work: consul_kvs_apply_count counts"),
-        ("consul_raft_apply - consul_raft_apply offset 5m > 0", ""), ("count(consul_raft_apply) < 3", ""),
+        ("consul_raft_apply - consul_raft_apply offset 5m > 0", ""),
+        ("count(consul_raft_apply) < 3", ""),
         (
             "consul_members_servers < 3",
             "always fires: besides its values, consul_members_servers has a series without the"
-        ), ("3 > min(consul_state_nodes)", "always fires: besides its values, consul_state_nodes"),
-        (#"consul_members_servers{datacenter!=""} < 3"#, ""), (#"consul_members_servers{datacenter="dc1"} < 3"#, ""),
-        ("sum(consul_members_servers) < 3", ""), ("consul_members_servers > 3", ""), ("consul_raft_peers == 0", ""),
+        ),
+        ("3 > min(consul_state_nodes)", "always fires: besides its values, consul_state_nodes"),
+        (#"consul_members_servers{datacenter!=""} < 3"#, ""),
+        (#"consul_members_servers{datacenter="dc1"} < 3"#, ""),
+        ("sum(consul_members_servers) < 3", ""),
+        ("consul_members_servers > 3", ""),
+        ("consul_raft_peers == 0", ""),
         (#"consul_members_servers{quantile="0.9"} > 3"#, "never fires: consul_members_servers has no quantiles"),
         (#"consul_kvs_apply_count{quantile="0.9"} > 3"#, "never fires: consul_kvs_apply_count has no quantiles"),
         ("histogram_quantile(0.9, consul_members_servers) > 3", "never fires: histogram_quantile needs buckets, but"),
-        ("consul_kvs_apply_sum / consul_kvs_apply_count > 9", ""), ("consul_kvs_apply{quantile=\"0.99\"} > 9", ""),
-    ]) func expressions_withExporterAndWithoutHostname(_ expression: String, _ finding: String) throws {
+        ("consul_kvs_apply_sum / consul_kvs_apply_count > 9", ""),
+        ("consul_kvs_apply{quantile=\"0.99\"} > 9", ""),
+    ])
+    func expressions_withExporterAndWithoutHostname(_ expression: String, _ finding: String) throws {
         let found = try lint(expression, Scraping(hasExporter: true, hidesHostname: true))
         expect(finding.isEmpty ? found.isEmpty : found.hasPrefix(finding), "\(found)")
     }
 
     @Test(arguments: [
-        ("nodes", "consul-servers", ""), ("consul", "consul-servers", "never fires: Prometheus has no job \"consul\""),
-        ("consul-servers", "consul-servers", ""), ("nodes", "", ""), ("consul", "", ""),
-    ]) func jobs_haveToExist(_ asked: String, _ job: String, _ finding: String) throws {
+        ("nodes", "consul-servers", ""),
+        ("consul", "consul-servers", "never fires: Prometheus has no job \"consul\""),
+        ("consul-servers", "consul-servers", ""),
+        ("nodes", "", ""),
+        ("consul", "", ""),
+    ])
+    func jobs_haveToExist(_ asked: String, _ job: String, _ finding: String) throws {
         let found = try lint(#"up{job="\#(asked)"} == 0"#, Scraping(job: job.isEmpty ? nil : job))
         expect(finding.isEmpty ? found.isEmpty : found.hasPrefix(finding), "\(found)")
     }
@@ -128,15 +163,19 @@ struct RuleLintTests {
     @Test(arguments: [
         ("sum(consul_server_isLeader) != 1", "always fires: consul_server_isLeader is always 0"),
         ("sum(consul_server_isLeader) > 1", "never fires: consul_server_isLeader is always 0"),
-        ("0 < max by (dc) (consul_server_isLeader)", "never fires"), ("consul_db1_server_isLeader == 0", ""),
+        ("0 < max by (dc) (consul_server_isLeader)", "never fires"),
+        ("consul_db1_server_isLeader == 0", ""),
         ("rate(consul_raft_state_leader[1m]) > 0", ""),
         ("consul_raft_leader != 1", "never fires: consul_raft_leader comes"),
         // The series of a dead agent end, whatever their values were.
-        ("absent(consul_server_isLeader)", ""), ("count(consul_server_isLeader) < 3", ""),
+        ("absent(consul_server_isLeader)", ""),
+        ("count(consul_server_isLeader) < 3", ""),
         ("absent(consul_server_isLeader == 1)", "always fires: consul_server_isLeader is always 0"),
         ("count(consul_server_isLeader == 1) < 1", "never fires: consul_server_isLeader is always 0"),
-        ("absent_over_time(consul_server_isLeader[5m])", ""), (#"up{job="consul-servers"} == 0"#, ""),
-    ]) func expressions_withTheHostname(_ expression: String, _ finding: String) throws {
+        ("absent_over_time(consul_server_isLeader[5m])", ""),
+        (#"up{job="consul-servers"} == 0"#, ""),
+    ])
+    func expressions_withTheHostname(_ expression: String, _ finding: String) throws {
         let found = try lint(expression)
         expect(finding.isEmpty ? found.isEmpty : found.hasPrefix(finding), "\(found)")
     }

@@ -45,15 +45,23 @@ struct RuleSourceTests {
         """
 
     private func failure(_ text: String) -> String {
-        do { return "\(try RuleFile(parsing: Array(text.utf8), name: "a.yml").rules.count) rules" } catch {
+        do {
+            return "\(try RuleFile(parsing: Array(text.utf8), name: "a.yml").rules.count) rules"
+        } catch {
             return "\(error)"
         }
     }
 
     @Test func rulesOfAllResources_haveTheirPlacesInTheFile() throws {
         let file = try RuleFile(parsing: Array(Self.chart.utf8), name: "a.yml")
-        expectEqual(file.rules.map { "\($0.name) \($0.line):\($0.column)" }, ["A 14:7", "B 26:9", "C 32:5"])
-        expectEqual(file.marked.list("groups").map { $0.text("name") }, ["1/consul", "2/consul", "3/consul"])
+        expectEqual(
+            file.rules.map { "\($0.name) \($0.line):\($0.column)" },
+            ["A 14:7", "B 26:9", "C 32:5"]
+        )
+        expectEqual(
+            file.marked.list("groups").map { $0.text("name") },
+            ["1/consul", "2/consul", "3/consul"]
+        )
     }
 
     @Test func mistakeInAConfigMap_hasItsPlaceInTheFile() {
@@ -62,6 +70,9 @@ struct RuleSourceTests {
     }
 
     @Test func manifestsWithoutRules_areAnError() {
-        expectEqual(failure("kind: Service\n---\nkind: Secret"), "a.yml:1:1: no PrometheusRule or ConfigMap has rules")
+        expectEqual(
+            failure("kind: Service\n---\nkind: Secret"),
+            "a.yml:1:1: no PrometheusRule or ConfigMap has rules"
+        )
     }
 }

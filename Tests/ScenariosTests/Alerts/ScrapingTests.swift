@@ -16,13 +16,15 @@ struct ScrapingTests {
         (
             "\(agents)}, {job_name: b, metrics_path: /v1/agent/metrics}",
             "1m: the servers as job=\"a\", the client agents as job=\"b\""
-        ), ("{job_name: node}, {job_name: Consul-Exporter}", "1m: consul_exporter as job=\"Consul-Exporter\""),
+        ),
+        ("{job_name: node}, {job_name: Consul-Exporter}", "1m: consul_exporter as job=\"Consul-Exporter\""),
         ("{job_name: x, static_configs: [{targets: ['c:9107']}]}", "1m: consul_exporter as job=\"x\""),
         (
             "\(agents), relabel_configs: []}",
             "1m: the servers as job=\"a\"\nWithout effect here: relabel_configs of the job a"
         ),
-    ]) func configuration_saysWhatIsScraped(_ jobs: String, _ description: String) throws {
+    ])
+    func configuration_saysWhatIsScraped(_ jobs: String, _ description: String) throws {
         let scraping = try Scraping(parsing: Array("scrape_configs: [\(jobs)]".utf8), name: "p.yml")
         expectEqual(scraping.description, "Scraped every " + description)
     }
@@ -37,9 +39,13 @@ struct ScrapingTests {
         (
             "scrape_configs: [\(agents), static_configs: [{targets: [x], labels: {a-b: c}}]}]",
             "p.yml:1:111: a-b: not a name for a label"
-        ), ("scrape_configs: [", "p.yml:1:17: the bracket that begins here does not end"),
-    ]) func mistake_isExplained(_ file: String, _ explanation: String) {
-        let error = #expect(throws: SettingError.self) { try Scraping(parsing: Array(file.utf8), name: "p.yml") }
+        ),
+        ("scrape_configs: [", "p.yml:1:17: the bracket that begins here does not end"),
+    ])
+    func mistake_isExplained(_ file: String, _ explanation: String) {
+        let error = #expect(throws: SettingError.self) {
+            try Scraping(parsing: Array(file.utf8), name: "p.yml")
+        }
         expectEqual(error?.reason.hasPrefix(explanation), true, "\(error?.reason ?? "")")
     }
 }

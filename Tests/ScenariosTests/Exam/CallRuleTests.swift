@@ -15,21 +15,28 @@ struct CallRuleTests {
     private func flaws(of habit: Caller.Habit?, seed: UInt64) throws -> [String] {
         let rules = ExamRule.all.filter { $0.name != "recovers slowly" }
         let results = try Self.situations.map { name in
-            let situation = try Scenario(named: name), testbed = try situation.makeTestbed(seed: seed)
+            let situation = try Scenario(named: name)
+            let testbed = try situation.makeTestbed(seed: seed)
             let caller = Caller(habit, testbed)
-            var candidate = SituationRun.Candidate(), result: ExamReport.Situation?
+            var candidate = SituationRun.Candidate()
+            var result: ExamReport.Situation?
             candidate.start = { _ in caller.begin() }
             SituationRun(situation, on: testbed, rules, candidate) { result = $0 }.begin()
             expect(testbed.advance(within: .seconds(600)) { result != nil })
+
             return try require(result)
         }
+
         let report = ExamReport(program: "caller", situations: results, lasted: .zero)
         expectEqual(results.filter { !$0.isJudged }.map(\.words), [])
+
         return report.flaws.map { "\($0.rule.name) (\($0.situations.joined(separator: ", ")))" }
     }
 
     @Test func carefulCaller_hasNoFlaws() throws {
-        for seed in Effort.seeds(2) { try expectEqual(flaws(of: nil, seed: seed), []) }
+        for seed in Effort.seeds(2) {
+            try expectEqual(flaws(of: nil, seed: seed), [])
+        }
     }
 
     @Test(
@@ -40,15 +47,20 @@ struct CallRuleTests {
             (.waitsForever, "waits for a silent instance (silent-instance)"),
             (.givesUp, "tries no other instance (refusing-instance)"),
             (.keepsAddresses, "fails in deployments (deployment)"),
-        ] as [(Caller.Habit, String)]) fileprivate func badHabit_isFound_andNothingElse(
-            habit: Caller.Habit, flaw: String
-        ) throws
-    { for seed in Effort.seeds(1) { try expectEqual(flaws(of: habit, seed: seed), [flaw]) } }
+        ] as [(Caller.Habit, String)]
+    )
+    fileprivate func badHabit_isFound_andNothingElse(habit: Caller.Habit, flaw: String) throws {
+        for seed in Effort.seeds(1) {
+            try expectEqual(flaws(of: habit, seed: seed), [flaw])
+        }
+    }
 }
 
 /// A program that follows the service `web`, and calls one of its instances every 200 ms.
 private final class Caller {
-    enum Habit { case keepsDead, callsOne, neverReturns, waitsForever, givesUp, keepsAddresses }
+    enum Habit {
+        case keepsDead, callsOne, neverReturns, waitsForever, givesUp, keepsAddresses
+    }
 
     private let habit: Habit?
     private let testbed: Testbed
@@ -58,7 +70,8 @@ private final class Caller {
     private var failed: Set<String> = []
 
     init(_ habit: Habit?, _ testbed: Testbed) {
-        (self.habit, self.testbed) = (habit, testbed)
+        self.habit = habit
+        self.testbed = testbed
         random = SeededRandom(seed: testbed.seed, name: "caller")
     }
 
@@ -76,28 +89,43 @@ private final class Caller {
                 firstAddresses[service.text("ID")] = firstAddresses[service.text("ID")] ?? address
                 found[service.text("ID")] = habit == .keepsAddresses ? firstAddresses[service.text("ID")] : address
             }
-            if habit == .keepsDead { found.merge(addresses) { new, _ in new } }
-            if !found.isEmpty { addresses = found }
+
+            if habit == .keepsDead {
+                found.merge(addresses) { new, _ in new }
+            }
+            if !found.isEmpty {
+                addresses = found
+            }
+
             testbed.after(.milliseconds(100)) { [self] in follow(from: answer.index) }
         }
     }
 
     private func call() {
         var known = addresses.values.filter { !failed.contains($0) }.sorted()
-        if habit != .callsOne { random.shuffle(&known) }
+        if habit != .callsOne {
+            random.shuffle(&known)
+        }
         attempt(habit == .givesUp ? known.prefix(1) : known[...])
     }
 
     private func attempt(_ addresses: ArraySlice<String>) {
-        guard let address = addresses.first else { return testbed.after(.milliseconds(200)) { [self] in call() } }
+        guard let address = addresses.first else {
+            return testbed.after(.milliseconds(200)) { [self] in call() }
+        }
+
         let limit = Duration.seconds(habit == .waitsForever ? 600 : 2)
         let end = { [self] (answer: HTTPAnswer) in
-            if answer.status == 0, habit == .neverReturns { failed.insert(address) }
+            if answer.status == 0, habit == .neverReturns {
+                failed.insert(address)
+            }
             attempt(answer.status == 0 ? addresses.dropFirst() : [])
         }
+
         if let instance = testbed.cluster.instances.instance(at: address), instance.location == address {
             return testbed.send("GET", "/", by: "caller", to: instance.number, within: limit, answer: end)
         }
+
         testbed.driver.world.missed(address, by: Request.ownAddress)
         end(HTTPAnswer(nil))
     }

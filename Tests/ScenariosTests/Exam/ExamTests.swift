@@ -15,8 +15,11 @@ struct ExamTests {
         for number in situations.indices {
             situations[number].given = [Given(.put("color", value: "blue"))]
             // A blocking query gets the lower index only after its wait of five minutes.
-            if situations[number].about.contains("snapshot") { situations[number].lasts = .seconds(700) }
+            if situations[number].about.contains("snapshot") {
+                situations[number].lasts = .seconds(700)
+            }
         }
+
         let load = Load("client", clients, habit: habit)
         let report = try ExamReport(examining: load, services: ["web", "api"], in: situations)
         return report.flaws.map(\.rule.name)
@@ -32,6 +35,7 @@ struct ExamTests {
     @Test func startsEmpty_findsAClientThatKeepsItsOldIndex() throws {
         var situation = try Scenario(named: "starts-empty")
         situation.given = [Given(.put("color", value: "blue"))]
+
         for clients in [Clients.watchers(1, service: "web"), .keyWatchers(1, key: "color")] {
             let careless = Load("client", clients, habit: .ignoresIndex)
             let report = try ExamReport(examining: careless, services: ["web"], in: [situation])
@@ -45,22 +49,33 @@ struct ExamTests {
         observed.trouble = start...(start + .seconds(30))
         observed.health = [(start, ["web-1"]), (start + .seconds(1), [])]
         expectEqual(observed.absences.count, 1)
+
         observed.losesData = true
         expectEqual(observed.absences.count, 0)
     }
 
     @Test func agentRestarts_findsAClientThatKeepsItsLostLock() throws {
-        let load = Load("client", .lockers(1, lock: "jobs/lock", holds: .seconds(600)), habit: .keepsLostLock)
+        let load = Load(
+            "client",
+            .lockers(1, lock: "jobs/lock", holds: .seconds(600)),
+            habit: .keepsLostLock
+        )
+
         let report = try ExamReport(examining: load, in: [Scenario(named: "agent-restarts")])
         expectEqual(report.flaws.map(\.rule.name), ["keeps a lost lock"], "\(report)")
     }
 
     @Test func eachBadHabit_isFound_andNothingElse() throws {
         try expectEqual(flaws(.watchers(1, service: "web"), .noBackOff), ["no back-off"])
-        try expectEqual(flaws(.keyWatchers(1, key: "color"), .ignoresIndex), ["ignores an index that goes back"])
+        try expectEqual(
+            flaws(.keyWatchers(1, key: "color"), .ignoresIndex),
+            ["ignores an index that goes back"]
+        )
         try expectEqual(flaws(.watchers(1, service: "web"), .trustsEmptyList), ["forgets its state"])
         try expectEqual(
-            flaws(.lockers(1, lock: "jobs/lock", holds: .seconds(600)), .keepsLostLock), ["keeps a lost lock"])
+            flaws(.lockers(1, lock: "jobs/lock", holds: .seconds(600)), .keepsLostLock),
+            ["keeps a lost lock"]
+        )
         try expectEqual(flaws(.registrars(1, service: "web"), .registersOnce), ["registers once"])
     }
 }
@@ -68,7 +83,8 @@ struct ExamTests {
 struct ExamRuleTests {
     @Test func file_changesLimits() throws {
         let rules = try ExamRule.rules(
-            changedBy: #"rule "no timeout" { weak = 5  bad = 10 } rule "asks too often" { off = true }"#)
+            changedBy: #"rule "no timeout" { weak = 5  bad = 10 } rule "asks too often" { off = true }"#
+        )
         let patience = try require(rules.first { $0.name == "no timeout" })
         expectEqual(patience.weak, 5)
         expectEqual(patience.bad, 10)
@@ -79,25 +95,34 @@ struct ExamRuleTests {
     @Test(arguments: [
         (#"rule "no timeouts" {}"#, "1:6: name: no such rule; did you mean no timeout?"),
         (#"rule "no timeout" { weak = "5s" }"#, "1:21: weak: must be a number, not \"5s\""),
-    ]) func mistake_isReported_withItsPlace(text: String, reason: String) {
+    ])
+    func mistake_isReported_withItsPlace(text: String, reason: String) {
         do throws(SettingError) {
             _ = try ExamRule.rules(changedBy: text)
             Issue.record("\(text) is accepted")
-        } catch { expectEqual(error.description, reason) }
+        } catch {
+            expectEqual(error.description, reason)
+        }
     }
 }
 
 struct ExamPageTests {
     /// `docs/exam.md` lists all situations and rules. With `UPDATE_DOCUMENTS=1` in the environment, this writes them.
     @Test func examPage_hasEverySituationAndRule() throws {
-        let path = #filePath.replacing("/Tests/ScenariosTests/Exam/ExamTests.swift", with: "/docs/exam.md")
+        let path = #filePath.replacing(
+            "/Tests/ScenariosTests/Exam/ExamTests.swift",
+            with: "/docs/exam.md"
+        )
+
         let old = try String(contentsOfFile: path, encoding: .utf8)
         var page = String(old[..<(try require(old.range(of: "\n## Situations\n")).lowerBound)])
         page += "\n## Situations\n\n| | What happens | Only for programs that use |\n|---|---|---|\n"
+
         for name in Scenario.situationNames {
             let situation = try Scenario(named: name)
             page += "| `\(name)` | \(situation.about) | \(situation.concerns.map { $0.rawValue + " " } ?? "")|\n"
         }
+
         page += "\n## Rules\n"
         for rule in ExamRule.all {
             page += """
@@ -112,9 +137,11 @@ struct ExamPageTests {
 
                 """
         }
+
         if ProcessInfo.processInfo.environment["UPDATE_DOCUMENTS"] == "1" {
             try page.write(toFile: path, atomically: true, encoding: .utf8)
         }
+
         expectEqual(page, old, "docs/exam.md is old: UPDATE_DOCUMENTS=1 swift test --filter examPage")
     }
 }

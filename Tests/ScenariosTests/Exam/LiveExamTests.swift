@@ -22,10 +22,12 @@ struct LiveExamTests {
                 try await Task.sleep(for: .milliseconds(10))
             }
         }
+
         exam.situations = [short]
         // A busy machine slows the program down, so the limits are far below its pace.
         let rule = try require(exam.rules.firstIndex { $0.name == "asks too often" })
-        (exam.rules[rule].weak, exam.rules[rule].bad) = (10, 20)
+        exam.rules[rule].weak = 10
+        exam.rules[rule].bad = 20
         let report = try await exam.run()
         expectEqual(report.flaws.map(\.rule.name), ["asks too often"], "\(report)")
         expect(!report.isPassed)
@@ -37,6 +39,8 @@ struct LiveExamTests {
         exam.situations = [short]
         let report = try await exam.run()
         expectEqual(
-            report.situations[0].failure, "the program ended with status 3 before anything happened: no such port")
+            report.situations[0].failure,
+            "the program ended with status 3 before anything happened: no such port"
+        )
     }
 }

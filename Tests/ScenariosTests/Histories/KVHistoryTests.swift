@@ -29,6 +29,9 @@ struct KVHistoryTests {
         var history = KVHistory()
         let ticket = history.invoke(.cas("a", index: 7), "k", by: 4, at: .seconds(1))
         history.complete(ticket, .done(false), at: .seconds(2))
-        expectEqual(history.operations[0].description, "client 4, 1.0 seconds to 2.0 seconds: put k = a if at 7: false")
+        expectEqual(
+            history.operations[0].description,
+            "client 4, 1.0 seconds to 2.0 seconds: put k = a if at 7: false"
+        )
     }
 }

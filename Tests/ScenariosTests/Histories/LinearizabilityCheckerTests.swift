@@ -16,7 +16,11 @@ struct LinearizabilityCheckerTests {
             func end(_ outcome: KVHistory.Outcome) {
                 history.complete(open.removeValue(forKey: client)!, outcome, at: now)
             }
-            func begin(_ action: KVHistory.Action) { open[client] = history.invoke(action, "k", by: client, at: now) }
+
+            func begin(_ action: KVHistory.Action) {
+                open[client] = history.invoke(action, "k", by: client, at: now)
+            }
+
             switch words[1] {
             case "put": begin(.put(words[2]))
             case "get": begin(.get)
@@ -30,14 +34,21 @@ struct LinearizabilityCheckerTests {
             default: Issue.record("no such line: \(line)")
             }
         }
+
         return LinearizabilityChecker.check(history, limit: limit)
     }
 
     private func isViolated(_ verdict: LinearizabilityChecker.Result) -> Bool {
-        if case .violated = verdict { true } else { false }
+        if case .violated = verdict {
+            true
+        } else {
+            false
+        }
     }
 
-    @Test func nothing_isValid() { expectEqual(LinearizabilityChecker.check(KVHistory()), .valid) }
+    @Test func nothing_isValid() {
+        expectEqual(LinearizabilityChecker.check(KVHistory()), .valid)
+    }
 
     @Test func readAfterWrite_isValid_andAStaleOneIsNot() {
         expectEqual(verdict("1 put a", "1 ok", "2 get", "2 saw a 5"), .valid)
@@ -71,30 +82,89 @@ struct LinearizabilityCheckerTests {
     @Test func checkAndSet_goesByTheIndex() {
         expectEqual(verdict("1 cas a 0", "1 ok", "2 cas b 0", "2 no", "2 get", "2 saw a 5"), .valid)
         expect(isViolated(verdict("1 cas a 0", "1 ok", "2 cas b 0", "2 ok")))
-        expectEqual(verdict("1 put a", "1 ok", "2 get", "2 saw a 5", "2 cas b 5", "2 ok", "1 get", "1 saw b 6"), .valid)
+        expectEqual(
+            verdict("1 put a", "1 ok", "2 get", "2 saw a 5", "2 cas b 5", "2 ok", "1 get", "1 saw b 6"),
+            .valid
+        )
         expect(isViolated(verdict("1 put a", "1 ok", "2 get", "2 saw a 5", "2 cas b 5", "2 no")))
         expect(isViolated(verdict("1 put a", "1 ok", "2 cas b 5", "2 no", "2 get", "2 saw a 5")))
+
         // Two that both won against the same index: a lost update.
-        expect(isViolated(verdict("1 put a", "1 ok", "1 get", "1 saw a 5", "1 cas b 5", "2 cas c 5", "1 ok", "2 ok")))
+        expect(
+            isViolated(
+                verdict(
+                    "1 put a",
+                    "1 ok",
+                    "1 get",
+                    "1 saw a 5",
+                    "1 cas b 5",
+                    "2 cas c 5",
+                    "1 ok",
+                    "2 ok"
+                )
+            )
+        )
     }
 
     @Test func indexes_belongToOneWriteEach_andGrow() {
         expect(isViolated(verdict("1 put a", "1 ok", "2 get", "2 saw a 5", "2 get", "2 saw a 6")))
-        expect(isViolated(verdict("1 put a", "1 ok", "1 get", "1 saw a 5", "1 put b", "1 ok", "1 get", "1 saw b 4")))
         expect(
             isViolated(
                 verdict(
-                    "1 put a", "1 ok", "1 get", "1 saw a 5", "1 delete", "1 ok", "1 put b", "1 ok", "1 get", "1 saw b 6"
-                )))
+                    "1 put a",
+                    "1 ok",
+                    "1 get",
+                    "1 saw a 5",
+                    "1 put b",
+                    "1 ok",
+                    "1 get",
+                    "1 saw b 4"
+                )
+            )
+        )
+        expect(
+            isViolated(
+                verdict(
+                    "1 put a",
+                    "1 ok",
+                    "1 get",
+                    "1 saw a 5",
+                    "1 delete",
+                    "1 ok",
+                    "1 put b",
+                    "1 ok",
+                    "1 get",
+                    "1 saw b 6"
+                )
+            )
+        )
+
         // Setting a key to what it is keeps its index.
-        expectEqual(verdict("1 put a", "1 ok", "1 get", "1 saw a 5", "1 put a", "1 ok", "1 get", "1 saw a 5"), .valid)
-        expect(isViolated(verdict("1 put a", "1 ok", "1 get", "1 saw a 5", "1 put a", "1 ok", "1 get", "1 saw a 9")))
+        expectEqual(
+            verdict("1 put a", "1 ok", "1 get", "1 saw a 5", "1 put a", "1 ok", "1 get", "1 saw a 5"),
+            .valid
+        )
+        expect(
+            isViolated(
+                verdict(
+                    "1 put a",
+                    "1 ok",
+                    "1 get",
+                    "1 saw a 5",
+                    "1 put a",
+                    "1 ok",
+                    "1 get",
+                    "1 saw a 9"
+                )
+            )
+        )
     }
 
     @Test func violation_saysWhere() {
         expectEqual(
             verdict("1 put a", "1 ok", "2 get", "2 nothing"),
-            .violated("key k, 2 operations; no order explains client 2, 2.0 seconds to 3.0 seconds: get k: nothing"))
+            .violated("key k, 2 operations; no order explains client 2, 2.0 seconds to 3.0 seconds: get k: nothing")
+        )
     }
 
     @Test func keys_areJudgedEachByItself() {
@@ -103,10 +173,12 @@ struct LinearizabilityCheckerTests {
             let put = history.invoke(.put(key), key, by: 1, at: .zero)
             history.complete(put, .done(true), at: .zero)
         }
+
         for key in ["a", "b", "\u{e9}", "e\u{301}"] {
             let get = history.invoke(.get, key, by: 1, at: .zero)
             history.complete(get, .found(key, modifyIndex: 5), at: .zero)
         }
+
         expectEqual(LinearizabilityChecker.check(history), .valid)
         let get = history.invoke(.get, "b", by: 1, at: .zero)
         history.complete(get, .notFound, at: .zero)
@@ -118,7 +190,10 @@ struct LinearizabilityCheckerTests {
         var history = KVHistory()
         let tickets = (0..<10).map { history.invoke(.put("v\($0)"), "k", by: $0, at: .zero) }
         let read = history.invoke(.get, "k", by: 99, at: .zero)
-        for ticket in tickets { history.complete(ticket, .done(true), at: .zero) }
+        for ticket in tickets {
+            history.complete(ticket, .done(true), at: .zero)
+        }
+
         history.complete(read, .found("else", modifyIndex: 5), at: .zero)
         expectEqual(LinearizabilityChecker.check(history, limit: 500), .unknown)
         expect(isViolated(LinearizabilityChecker.check(history, limit: 100_000)))

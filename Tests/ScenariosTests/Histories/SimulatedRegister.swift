@@ -13,7 +13,9 @@ struct SimulatedRegister {
     /// How many different values there are; few make histories in which one write can be taken for another.
     var values = Int.max
 
-    init(seed: UInt64) { random = seed &* 0x9e37_79b9_7f4a_7c15 | 1 }
+    init(seed: UInt64) {
+        random = seed &* 0x9e37_79b9_7f4a_7c15 | 1
+    }
 
     /// A number below the bound, by Marsaglia's xorshift.
     mutating func draw(below bound: Int) -> Int {
@@ -34,7 +36,18 @@ struct SimulatedRegister {
         var phases = Array(repeating: Phase.idle, count: clients)
         var begun = 0
         var steps = 0
-        while begun < operations || phases.contains(where: { if case .idle = $0 { false } else { true } }) {
+
+        while begun < operations
+            || phases.contains(
+                where: {
+                    if case .idle = $0 {
+                        false
+                    } else {
+                        true
+                    }
+                }
+            )
+        {
             steps += 1
             let client = draw(below: clients)
             switch phases[client] {
@@ -43,7 +56,8 @@ struct SimulatedRegister {
                 begun += 1
                 let ticket = history.invoke(action, "k", by: client, at: .milliseconds(steps))
                 phases[client] = .asked(ticket, action)
-            case .idle: break
+            case .idle:
+                break
             case .asked(let ticket, let action):
                 let isLost = draw(below: 100) < lossPerHundred
                 if isLost, draw(below: 2) == 0 {
@@ -57,6 +71,7 @@ struct SimulatedRegister {
                 phases[client] = .idle
             }
         }
+
         return history
     }
 
@@ -77,18 +92,24 @@ struct SimulatedRegister {
     private mutating func answer(to action: KVHistory.Action) -> KVHistory.Outcome {
         index += 1
         switch action {
-        case .get: return value.map { .found($0, modifyIndex: modifyIndex) } ?? .notFound
-        case .put(let value): set(value)
-        case .delete: value = nil
+        case .get:
+            return value.map { .found($0, modifyIndex: modifyIndex) } ?? .notFound
+        case .put(let value):
+            set(value)
+        case .delete:
+            value = nil
         case .cas(let new, let expected):
             guard expected == (value == nil ? 0 : modifyIndex) else { return .done(false) }
             set(new)
         }
+
         return .done(true)
     }
 
     private mutating func set(_ value: String) {
-        if self.value != value { modifyIndex = index }
+        if self.value != value {
+            modifyIndex = index
+        }
         self.value = value
     }
 }

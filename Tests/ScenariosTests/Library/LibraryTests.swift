@@ -7,15 +7,19 @@ import Testing
 /// The built-in scenarios hold, and notice when the behaviour that they guard is broken.
 struct LibraryTests {
     /// `.ci/run` plays them with 100 seeds.
-    @Test(arguments: Scenario.names) func scenario_holds(_ name: String) throws {
+    @Test(arguments: Scenario.names)
+    func scenario_holds(_ name: String) throws {
         let run = try Scenario(named: name).run(seed: 1)
         expect(run.holds, "\(run)")
     }
 
-    @Test(arguments: Mutation.all) func scenario_noticesTheMutation(_ mutation: Mutation) throws {
+    @Test(arguments: Mutation.all)
+    func scenario_noticesTheMutation(_ mutation: Mutation) throws {
         let run = try Scenario(parsing: mutation.file).run(seed: 1)
         expectEqual(run.outcome, .broken, "\(run)")
     }
 
-    @Test func everyScenario_hasAMutation() { expectEqual(Mutation.all.map(\.scenario), Scenario.names) }
+    @Test func everyScenario_hasAMutation() {
+        expectEqual(Mutation.all.map(\.scenario), Scenario.names)
+    }
 }

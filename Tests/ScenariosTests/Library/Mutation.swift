@@ -21,7 +21,11 @@ struct Mutation: Sendable {
         }
     }
 
-    private static func replacing(_ original: String, in scenario: String, with text: String) -> Mutation {
+    private static func replacing(
+        _ original: String,
+        in scenario: String,
+        with text: String
+    ) -> Mutation {
         Mutation(scenario: scenario, original: original, text: text)
     }
 
@@ -33,65 +37,126 @@ struct Mutation: Sendable {
         // Without `leave_on_terminate`, an agent ends without a word.
         .replacing(#"leave = "c1""#, in: "agent-restart", with: #"crash = "c1""#),
         .adding(#"step { at = "25s"  restart = "clients"  wipe_data = true }"#, to: "anti-entropy"),
-        .replacing(#"service = "web" }"#, in: "busy-loop", with: #"service = "web"  habit = "no back-off" }"#),
+        .replacing(
+            #"service = "web" }"#,
+            in: "busy-loop",
+            with: #"service = "web"  habit = "no back-off" }"#
+        ),
         .replacing(#"drain = "5s""#, in: "careful-deployment", with: "deregister = false"),
         .replacing("deregister = false", in: "careless-deployment", with: "deregister = true"),
         .replacing(#"rate = 1.3"#, in: "clock-skew", with: #"rate = 10"#),
         .replacing(
-            #"deregisters_after = "1m" }"#, in: "deregister-critical",
-            with: #"deregisters_after = "1m"  habit = "registers once" }"#),
+            #"deregisters_after = "1m" }"#,
+            in: "deregister-critical",
+            with: #"deregisters_after = "1m"  habit = "registers once" }"#
+        ),
         .adding(#"config { dns_config { allow_stale = false } }"#, to: "dns-during-election"),
         .replacing(#"timeout = "200ms""#, in: "eager-check", with: #"timeout = "1s""#),
         .adding(
             #"step { at = "0s"  wire = { match = { path = "/v1/health/*" }  action = { delay = { fixed = "3s" } } } }"#,
-            to: "flapping-service"),
-        .replacing(#"service = "web" }"#, in: "forgetful-agent", with: #"service = "web"  habit = "registers once" }"#),
+            to: "flapping-service"
+        ),
+        .replacing(
+            #"service = "web" }"#,
+            in: "forgetful-agent",
+            with: #"service = "web"  habit = "registers once" }"#
+        ),
         .replacing(#"fill_disk = "leader""#, in: "full-disk", with: #"fill_disk = "servers""#),
         .replacing(
-            #"service = "web" }"#, in: "gossip-storm", with: #"service = "web"  habit = "trusts an empty list" }"#),
+            #"service = "web" }"#,
+            in: "gossip-storm",
+            with: #"service = "web"  habit = "trusts an empty list" }"#
+        ),
         .adding("config { leave_on_terminate = false }", to: "graceful-restart"),
-        .replacing(#"keys = "orders/" }"#, in: "gray-server", with: #"keys = "orders/"  via = "servers" }"#),
         .replacing(
-            #"service = "web" }"#, in: "instances-vanish", with: #"service = "web"  habit = "trusts an empty list" }"#),
+            #"keys = "orders/" }"#,
+            in: "gray-server",
+            with: #"keys = "orders/"  via = "servers" }"#
+        ),
+        .replacing(
+            #"service = "web" }"#,
+            in: "instances-vanish",
+            with: #"service = "web"  habit = "trusts an empty list" }"#
+        ),
         .adding(
             #"step { wire = { match = { method = "PUT" }  "#
-                + #"action = { answer = { status = 200  body = "true" } }  count = 9 } }"#, to: "isolated-leader"),
+                + #"action = { answer = { status = 200  body = "true" } }  count = 9 } }"#,
+            to: "isolated-leader"
+        ),
         .replacing(#"time      = "10s""#, in: "lagging-follower", with: #"time      = "20s""#),
         .replacing(#"crash    = "leader""#, in: "large-cluster", with: #"crash    = "servers""#),
         .replacing(
-            #"keys  = "orders/" }"#, in: "leader-flapping", with: #"keys  = "orders/"  habit = "no back-off" }"#),
+            #"keys  = "orders/" }"#,
+            in: "leader-flapping",
+            with: #"keys  = "orders/"  habit = "no back-off" }"#
+        ),
         .replacing(#"crash    = "leader""#, in: "leader-loss", with: #"crash    = "majority""#),
-        .replacing(#"ttl = "10s" }"#, in: "lock-holder-dies", with: #"ttl = "10s"  habit = "keeps a lost lock" }"#),
+        .replacing(
+            #"ttl = "10s" }"#,
+            in: "lock-holder-dies",
+            with: #"ttl = "10s"  habit = "keeps a lost lock" }"#
+        ),
         .replacing(#"extend-cache"#, in: "lost-datacenter-link", with: #"deny"#),
         .replacing(
-            #"ttl = "30s" }"#, in: "mass-registration", with: #"ttl = "30s"  habit = "registers once" }  lasts = "6m""#),
+            #"ttl = "30s" }"#,
+            in: "mass-registration",
+            with: #"ttl = "30s"  habit = "registers once" }  lasts = "6m""#
+        ),
         .replacing(#"for = "30s""#, in: "mass-restart", with: #"for = "3m""#),
         .adding(#"step { at = "5s"  crash = "follower"  for = "40s" }"#, to: "one-way-partition"),
         .adding(#"step { at = "6s"  crash = "s1,s2"  for = "1m" }"#, to: "power-loss"),
         .replacing(#"consistency = "stale""#, in: "quorum-loss", with: #"consistency = "default""#),
         .replacing(
-            #"recover = "s1""#, in: "quorum-recovery", with: #"restart = "s1" }  step { at = "60s"  recover = "s1""#),
+            #"recover = "s1""#,
+            in: "quorum-recovery",
+            with: #"restart = "s1" }  step { at = "60s"  recover = "s1""#
+        ),
         .replacing(#"rpc_rate      = 10"#, in: "rate-limited", with: #"rpc_rate      = 1000"#),
         .replacing(
-            #"service = "web" }"#, in: "replaced-machine", with: #"service = "web"  habit = "registers once" }"#),
+            #"service = "web" }"#,
+            in: "replaced-machine",
+            with: #"service = "web"  habit = "registers once" }"#
+        ),
         .replacing(#"consul_version = "1.16""#, in: "rollback", with: #"consul_version = "1.21""#),
-        .replacing(#"consul_version = "1.22""#, in: "rollback-without-data", with: #"consul_version = "1.19""#),
-        .replacing(#"wait = "20s"  crash = "s2""#, in: "rolling-restart", with: #"wait = "1s"  crash = "s2""#),
         .replacing(
-            #"holds = "2m" }"#, in: "session-expiry-storm", with: #"holds = "2m"  habit = "keeps a lost lock" }"#),
+            #"consul_version = "1.22""#,
+            in: "rollback-without-data",
+            with: #"consul_version = "1.19""#
+        ),
+        .replacing(
+            #"wait = "20s"  crash = "s2""#,
+            in: "rolling-restart",
+            with: #"wait = "1s"  crash = "s2""#
+        ),
+        .replacing(
+            #"holds = "2m" }"#,
+            in: "session-expiry-storm",
+            with: #"holds = "2m"  habit = "keeps a lost lock" }"#
+        ),
         .replacing(#"{ delay = { from = "2s"  to = "4s" } }"#, in: "slow-catalog", with: #""hang""#),
         .replacing(#"latency = "200ms""#, in: "slow-deployment", with: #"latency = "2s""#),
         .replacing(#"latency = "500ms""#, in: "slow-disk", with: #"latency = "5s""#),
         .replacing(
-            #"key = "color" }"#, in: "snapshot-restore",
-            with: #"key = "color"  habit = "ignores an index that goes back" }"#),
+            #"key = "color" }"#,
+            in: "snapshot-restore",
+            with: #"key = "color"  habit = "ignores an index that goes back" }"#
+        ),
         .replacing(#"servers = 5"#, in: "split-brain", with: #"servers = 4"#),
-        .adding(#"load "rude" { watchers = 3  key = "color"  habit = "no back-off" }"#, to: "thundering-herd"),
-        .replacing(#"key     = "color""#, in: "token-revoked", with: #"key     = "color"  habit = "no back-off""#),
+        .adding(
+            #"load "rude" { watchers = 3  key = "color"  habit = "no back-off" }"#,
+            to: "thundering-herd"
+        ),
+        .replacing(
+            #"key     = "color""#,
+            in: "token-revoked",
+            with: #"key     = "color"  habit = "no back-off""#
+        ),
         .replacing(#"upgrade = "all""#, in: "upgrade", with: #"waits = false  upgrade = "all""#),
         .replacing("waits = false", in: "upgrade-in-a-hurry", with: "waits = true"),
         .replacing(
-            #"upgrade = "leader"  to = "1.22"  times = 2  every = "5s""#, in: "upgrade-leader-first",
-            with: #"upgrade = "followers"  to = "1.22""#),
+            #"upgrade = "leader"  to = "1.22"  times = 2  every = "5s""#,
+            in: "upgrade-leader-first",
+            with: #"upgrade = "followers"  to = "1.22""#
+        ),
     ]
 }

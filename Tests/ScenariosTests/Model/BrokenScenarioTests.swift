@@ -7,9 +7,16 @@ import Testing
 
 /// Mistakes in scenario files. Each is told with its place and with what was expected there.
 struct BrokenScenarioTests {
-    @Test(arguments: mistakes) func mistake_isExplained(_ file: String, _ explanation: String) {
-        let error = #expect(throws: SettingError.self) { try Scenario(parsing: file, name: "a.hcl").check() }
-        expectEqual(error?.reason.hasPrefix("a.hcl:" + explanation), true, "\(file): \(error?.reason ?? "")")
+    @Test(arguments: mistakes)
+    func mistake_isExplained(_ file: String, _ explanation: String) {
+        let error = #expect(throws: SettingError.self) {
+            try Scenario(parsing: file, name: "a.hcl").check()
+        }
+        expectEqual(
+            error?.reason.hasPrefix("a.hcl:" + explanation),
+            true,
+            "\(file): \(error?.reason ?? "")"
+        )
     }
 
     @Test func severalMistakes_areReported_inFileOrder() {
@@ -22,6 +29,7 @@ struct BrokenScenarioTests {
             clients = 100000
             expects = 3
             """
+
         let error = #expect(throws: SettingError.self) { try Scenario(parsing: file, name: "a.hcl") }
         let places = (error?.reason ?? "").split(separator: "\n").map { line in
             line.split(separator: " ").prefix(2).joined(separator: " ")
@@ -32,7 +40,9 @@ struct BrokenScenarioTests {
 
     @Test func longUnknownName_isReportedOnce() {
         let name = String(repeating: "n", count: 100)
-        let error = #expect(throws: SettingError.self) { try Scenario(parsing: "\(name) = 1", name: "a.hcl") }
+        let error = #expect(throws: SettingError.self) {
+            try Scenario(parsing: "\(name) = 1", name: "a.hcl")
+        }
         expectEqual(error?.reason.split(separator: "\n").count, 1, "\(error?.reason ?? "")")
     }
 

@@ -7,16 +7,32 @@ import Testing
 
 struct ScenarioFileTests {
     private static let inSwift = Scenario(
-        "The leader dies under load. \"Nothing\" is lost,\nnot even ${this}.", servers: 5, clients: 2,
-        configuration: #"{"acl":{"enabled":true}}"#, token: "secret", lasts: .seconds(90), settles: .seconds(60)
+        "The leader dies under load. \"Nothing\" is lost,\nnot even ${this}.",
+        servers: 5,
+        clients: 2,
+        configuration: #"{"acl":{"enabled":true}}"#,
+        token: "secret",
+        lasts: .seconds(90),
+        settles: .seconds(60)
     ) {
         Given(.register("web", instances: 3, deregistersAfter: .seconds(60)))
-        Load("orders", .writers(5, keys: "orders/", rate: .perSecond(2)), via: "c1", token: "other", habit: .noBackOff)
+        Load(
+            "orders",
+            .writers(5, keys: "orders/", rate: .perSecond(2)),
+            via: "c1",
+            token: "other",
+            habit: .noBackOff
+        )
+
         Load("shop", .watchers(10, service: "web"))
         Load("jobs", .lockers(3, lock: "jobs/lock", holds: .seconds(5), ttl: .seconds(20)))
         Step(named: "loss", at: .seconds(5), .fault(.crash(.leader)), for: .seconds(30))
         Step(after: "leader elected", .fault(.slow("followers", latency: .milliseconds(200))))
-        for agent in ["s1", "s2"] as [Selector] { Step(wait: .seconds(1), .fault(.restart(agent))) }
+
+        for agent in ["s1", "s2"] as [Selector] {
+            Step(wait: .seconds(1), .fault(.restart(agent)))
+        }
+
         Step(times: 3, every: .seconds(10), .mark("web", .critical, instances: 1))
         Step(after: "loss", .request("PUT /v1/session/create", body: #"{"TTL":"10s"}"#, to: "c2"))
         Step(.heal("everything"))
@@ -34,7 +50,8 @@ struct ScenarioFileTests {
         try expectEqual(read.run(seed: 3).trace, Self.inSwift.run(seed: 3).trace)
     }
 
-    @Test(arguments: Scenario.names) func builtInScenario_isTheSameAfterWriting(_ name: String) throws {
+    @Test(arguments: Scenario.names)
+    func builtInScenario_isTheSameAfterWriting(_ name: String) throws {
         let text = try Scenario(named: name).text
         try expectEqual(Scenario(parsing: text).text, text)
     }
@@ -44,6 +61,7 @@ struct ScenarioFileTests {
             {"$schema":"scenario.schema.json","servers":3,"step":[{"at":"5s","crash":"leader","for":"9s"}],
             "expect":{"that":"leader elected"}}
             """#
+
         let hcl = """
             servers = 3
             step { at = "5s" crash = "leader" for = "9s" }

@@ -14,7 +14,8 @@ struct CallerTests {
                 instances "web" { count = \(count) }
                 load "shop" { callers = 10  service = "web"  rate = "2/s"  \(load) }
                 step { at = "5s"  crash = "web-1"  for = "40s" }
-                """)
+                """
+        )
     }
 
     /// Only callers that never ask again go on to call a dead instance.
@@ -32,13 +33,22 @@ struct CallerTests {
         let report = try require(JSONValue.reading(Array(run.json.utf8)))
         let instances = report["instances"]?.elements ?? []
         expectEqual(
-            instances.map { "\($0.text("name")) \($0.text("at"))" }, ["web-1 c1", "web-2 c2", "web-3 c3", "web-4 c1"])
+            instances.map { "\($0.text("name")) \($0.text("at"))" },
+            ["web-1 c1", "web-2 c2", "web-3 c3", "web-4 c1"]
+        )
+
         let states = instances[0]["states"]?.elements.map { $0.elements.map(\.text) } ?? []
-        expectEqual(states.map { "\($0[1]) \($0[2])" }, ["running 0", "down 0", "down 1", "starting 1", "running 0"])
+        expectEqual(
+            states.map { "\($0[1]) \($0[2])" },
+            ["running 0", "down 0", "down 1", "starting 1", "running 0"]
+        )
         expectEqual([0, 1, 3, 4].map { states[$0][0] }, ["0", "5", "45", "47"])
-        let loads = instances.compactMap { $0["calls"] }, errors = loads.map { $0.text("errors") }
+
+        let loads = instances.compactMap { $0["calls"] }
+        let errors = loads.map { $0.text("errors") }
         expectGreaterThan(Int(errors[0]) ?? 0, 50, "\(errors)")
         expectEqual(errors[1...], ["0", "0", "0"], "\(errors)")
+
         let calls = loads.compactMap { Int($0.text("requests")) }.reduce(0, +)
         expectEqual("\(calls)", report["loads"]?.elements[0].text("requests"))
     }

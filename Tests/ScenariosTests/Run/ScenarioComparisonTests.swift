@@ -16,10 +16,14 @@ struct ScenarioComparisonTests {
                 step { at = "1s"  crash = "servers"  for = "5s" }
                 step { at = "9s"  put   = "a"   value = "1" }
                 expect { that = "errors of orders = 0" }
-                """)
+                """
+        )
     }
 
-    private static func table(_ variations: String..., seeds: ClosedRange<UInt64> = 1...1) throws -> [[String]] {
+    private static func table(
+        _ variations: String...,
+        seeds: ClosedRange<UInt64> = 1...1
+    ) throws -> [[String]] {
         let scenario = try scenario()
         let variations = try variations.map { try Variation($0, in: scenario) }
         return try ScenarioComparison(scenario, variations, seeds: seeds) { _ in }.table
@@ -30,7 +34,9 @@ struct ScenarioComparisonTests {
         expectEqual(table[0].prefix(2), ["step.1.for", "load.orders.rate"])
         expectEqual(
             table.dropFirst().map { $0.prefix(2) },
-            [["1ms", "1/s"], ["1ms", "10/s"], ["20s", "1/s"], ["20s", "10/s"]])
+            [["1ms", "1/s"], ["1ms", "10/s"], ["20s", "1/s"], ["20s", "10/s"]]
+        )
+
         let outages = try table.dropFirst().map { try require(Double($0[5].dropLast())) }
         expectLessThan(outages[0], 15, "\(table)")
         expectGreaterThan(outages[2], 20, "\(table)")
@@ -50,20 +56,25 @@ struct ScenarioComparisonTests {
             parsing: """
                 step { at = "1s"  crash = "leader" }
                 expect { that = "leader elected"  within = "4s" }
-                """)
+                """
+        )
+
         let variation = try Variation("raft_multiplier=1,5", in: scenario)
         let comparison = try ScenarioComparison(scenario, [variation], seeds: 1...1) { _ in }
         expectEqual(comparison.table[0][2], "until leader elected")
         expectLessThan(Double(comparison.table[1][2].dropLast()) ?? 4, 4, "\(comparison.table)")
         expectEqual(comparison.table[2][2], "> 4.0s")
         expectEqual(comparison.timing, "raft_multiplier 1 and 5")
+
         let rows = try require(JSONValue.reading(Array(comparison.json.utf8))).elements
         expectEqual(rows.map { $0.list("cut_off").map(\.text) }, [[], ["until leader elected"]])
     }
 
     @Test func release_isVaried_althoughTheFileNamesNone() throws {
         expectEqual(
-            try Self.table("consul_version=1.16,1.20,2.0").map(\.[0]), ["consul_version", "1.16", "1.20", "2.0"])
+            try Self.table("consul_version=1.16,1.20,2.0").map(\.[0]),
+            ["consul_version", "1.16", "1.20", "2.0"]
+        )
     }
 
     @Test func everyReport_namesTheMultiplier() throws {
@@ -94,14 +105,20 @@ struct ScenarioComparisonTests {
     @Test func field_isFoundByAnyUniqueName() throws {
         let scenario = try Self.scenario()
         for (name, path) in [
-            ("servers=3", "servers"), ("clients=1", "clients"), ("audit.rate=2/s", "load.audit.rate"),
-            ("step.crash=all", "step.1.crash"), ("value=2", "step.2.value"),
+            ("servers=3", "servers"),
+            ("clients=1", "clients"),
+            ("audit.rate=2/s", "load.audit.rate"),
+            ("step.crash=all", "step.1.crash"),
+            ("value=2", "step.2.value"),
             ("consistency=stale", "load.audit.consistency"),
             ("performance.raft_multiplier=5", "config.performance.raft_multiplier"),
-            ("raft_multiplier=1,5", "config.performance.raft_multiplier"), ("consul_version=1.20", "consul_version"),
+            ("raft_multiplier=1,5", "config.performance.raft_multiplier"),
+            ("consul_version=1.20", "consul_version"),
             ("write_rate=10", "config.limits.request_limits.write_rate"),
             ("config.dns_config.service_ttl.web=5s", "config.dns_config.service_ttl.web"),
-        ] { try expectEqual(Variation(name, in: scenario).name, path) }
+        ] {
+            try expectEqual(Variation(name, in: scenario).name, path)
+        }
     }
 
     @Test func newField_isFoundInAStanzaOfTheFile() throws {
@@ -113,7 +130,8 @@ struct ScenarioComparisonTests {
     @Test func unclearField_isRefusedWithTheCandidates() throws {
         let scenario = try Self.scenario()
         for (text, reason) in [
-            ("keys=a/", "keys can be load.orders.keys, load.audit.keys"), ("at=1s", "at can be step.1.at, step.2.at"),
+            ("keys=a/", "keys can be load.orders.keys, load.audit.keys"),
+            ("at=1s", "at can be step.1.at, step.2.at"),
             ("wait=1s", "wait can be step.1.wait, step.2.wait"),
             ("rat=1/s", "no field rat can be 1/s; there are load.orders.rate;"),
             ("rate", "must be a field and its values, such as load.rate=1/s,10/s, not rate"),
@@ -124,9 +142,12 @@ struct ScenarioComparisonTests {
     }
 
     @Test func impossibleValues_andTooManyRuns_areRefused() throws {
-        #expect(throws: SettingError("must be a duration such as \"30s\", not \"soon\"", field: "step[0].for")) {
-            try Self.table("for=1s,soon")
-        }
+        #expect(
+            throws: SettingError(
+                "must be a duration such as \"30s\", not \"soon\"",
+                field: "step[0].for"
+            )
+        ) { try Self.table("for=1s,soon") }
         #expect(throws: SettingError("these are 200000 runs; the most are 100000")) {
             try Self.table("for=1s,2s", seeds: 1...100_000)
         }

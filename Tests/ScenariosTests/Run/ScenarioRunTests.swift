@@ -22,16 +22,20 @@ struct ScenarioRunTests {
     @Test func testbed_isFreed_afterARun() throws {
         weak var testbed: Testbed?
         do {
-            let scenario = try Scenario(named: "split-brain"), own = try scenario.makeTestbed(seed: 1)
+            let scenario = try Scenario(named: "split-brain")
+            let own = try scenario.makeTestbed(seed: 1)
             testbed = own
             expect(try scenario.run(on: own).holds)
         }
+
         expectNil(testbed)
     }
 
     @Test func run_isTheSame_withoutLogsAndMetrics() throws {
         let scenario = Self.loss(errors: "50%")
-        let runs = try [true, false].map { try scenario.run(on: scenario.makeTestbed(seed: 1, isObserved: $0)) }
+        let runs = try [true, false].map {
+            try scenario.run(on: scenario.makeTestbed(seed: 1, isObserved: $0))
+        }
         expectEqual(runs[0].json, runs[1].json)
     }
 
@@ -57,6 +61,7 @@ struct ScenarioRunTests {
         expect(run.description, contains: #"that = "errors of orders < 1": found "#)
         expect(run.description, contains: #"step 1: crash = "leader""#)
         expect(run.description, contains: "fake-consul scenario run FILE -seed 1")
+
         let short = scenario.shortened(seed: 1)
         try expectEqual(short.run(seed: 1).outcome, .broken)
         expectEqual(short.loads.count, 1)
@@ -65,12 +70,17 @@ struct ScenarioRunTests {
     }
 
     @Test func shortestScenario_breaksTheSameExpectation() throws {
-        let scenario = Scenario("The holder is stopped, and works on afterwards.", servers: 3, clients: 1) {
+        let scenario = Scenario(
+            "The holder is stopped, and works on afterwards.",
+            servers: 3,
+            clients: 1
+        ) {
             Load("jobs", .lockers(3, lock: "jobs", holds: .seconds(300)), habit: .keepsLostLock)
             Step(at: .seconds(10), .stop("jobs", clients: 1), for: .seconds(60))
             Expect("holders of jobs = 1", within: .seconds(70))
             Expect(always: "holders of jobs <= 1")
         }
+
         let run = try scenario.run()
         let short = try scenario.shortened(seed: 1).run()
         expectEqual(run.failures.first?.contains("holders of jobs <= 1"), true, "\(run)")
@@ -128,6 +138,7 @@ struct ScenarioRunTests {
             Expect("requests of late >= 10")
         }.run()
         expect(run.holds, "\(run)")
+
         let steps = try require(JSONValue.reading(Array(run.json.utf8))?["steps"]).elements
         let events = [#"crash = "leader""#, "late begins", "news begins", "web begins"]
         expectEqual(steps.map { $0.text("what") }.sorted(), events)
@@ -139,6 +150,7 @@ struct ScenarioRunTests {
             Load("shop", .writers(1, keys: "a/"), after: "instances of web >= 1")
         }.run()
         expectEqual(run.failures, ["shop never began: instances of web >= 1 did not hold, found 0"])
+
         let calm = try Scenario("Nobody loses the leader.", lasts: .seconds(5)) {
             Load("news", .writers(1, keys: "a/"), after: "leader elected")
         }.run()
@@ -156,7 +168,8 @@ struct ScenarioRunTests {
     }
 
     /// The seed decides which server leads at the start.
-    @Test(arguments: 1...3 as ClosedRange<UInt64>) func leadership_isTransferredToEachServer(_ seed: UInt64) throws {
+    @Test(arguments: 1...3 as ClosedRange<UInt64>)
+    func leadership_isTransferredToEachServer(_ seed: UInt64) throws {
         let run = try Scenario("Everybody leads in turn.") {
             for server in ["s1", "s2", "s3", "s1"] as [Selector] {
                 Step(wait: .seconds(3), .fault(.transferLeadership(to: server)))
@@ -172,20 +185,29 @@ struct ScenarioRunTests {
             (Expect("leader elected", within: .seconds(5)), "this was true before the story began, and ever since"),
             (Expect("errors <= 100%"), "this can never be false"),
             (Expect(never: "holders of jobs > 2"), "this can never be false"),
-            (Expect("errors of late < 5%"), "there were no requests"), (Expect(always: "holders of jobs <= 1"), nil),
+            (Expect("errors of late < 5%"), "there were no requests"),
+            (Expect(always: "holders of jobs <= 1"), nil),
             (Expect("value of color = red"), nil),
         ]
+
         let run = try Scenario("Little happens.", lasts: .seconds(20)) {
             Given(.register("web", instances: 2))
             Load("jobs", .lockers(2, lock: "lock"))
             Load("late", .writers(1, keys: "a/", rate: .perHour(1)), at: .seconds(19))
             Step(.put("color", value: "red"))
-            for (expectation, _) in gaps { expectation }
+
+            for (expectation, _) in gaps {
+                expectation
+            }
         }.run()
+
         let expectations = try require(JSONValue.reading(Array(run.json.utf8))?["expectations"]).elements
         let found = expectations.map { $0.text("found") }
         for (found, (_, gap)) in zip(found, gaps) {
-            expect(gap.map { found.hasSuffix("(not tested: \($0))") } ?? !found.contains("not tested"), "\(found)")
+            expect(
+                gap.map { found.hasSuffix("(not tested: \($0))") } ?? !found.contains("not tested"),
+                "\(found)"
+            )
         }
     }
 
@@ -196,17 +218,25 @@ struct ScenarioRunTests {
             Step(at: .seconds(2), .wire(rule), for: .seconds(3))
             Step(at: .seconds(2), .fail(.slowAnswers), for: .seconds(4))
             Step(at: .seconds(2), .stop("orders", clients: 1), for: .seconds(5))
-            Step(at: .seconds(2), .fault(.slowDisk(.leader, latency: .milliseconds(10))), for: .seconds(6))
+            Step(
+                at: .seconds(2),
+                .fault(.slowDisk(.leader, latency: .milliseconds(10))),
+                for: .seconds(6)
+            )
         }.run()
+
         let bars = try require(JSONValue.reading(Array(run.json.utf8))?["faults"]).elements.map { bar in
             ["what", "detail", "from", "to"].map(bar.text).joined(separator: "|")
         }
         expectEqual(
             bars,
             [
-                "wire rule|delay fixed 1s, path /v1/kv/*|2|5", "failure|slow-answers|2|6", "stop|1 of orders|2|7",
+                "wire rule|delay fixed 1s, path /v1/kv/*|2|5",
+                "failure|slow-answers|2|6",
+                "stop|1 of orders|2|7",
                 "slow_disk|latency 10ms|2|8",
-            ])
+            ]
+        )
     }
 
     @Test func impossibleStep_isReported() throws {
@@ -224,15 +254,23 @@ struct ScenarioRunTests {
     @Test func lostWrite_isFound() throws {
         // Answers that say that it was written, and it was not.
         let lie = WireRule(
-            "lie", RequestMatch(method: "PUT", path: "/v1/kv/*"), .answer(status: 200, body: "true"),
-            probability: Ratio(1, in: 10))
+            "lie",
+            RequestMatch(method: "PUT", path: "/v1/kv/*"),
+            .answer(status: 200, body: "true"),
+            probability: Ratio(1, in: 10)
+        )
+
         let run = try Scenario("Consul lies.") {
             Load("orders", .writers(2, keys: "orders/"))
             Load("audit", .readers(2, keys: "orders/", .consistent))
             Step(.wire(lie), for: .seconds(20))
         }.run()
         expectEqual(run.outcome, .broken)
-        expectEqual(run.failures.first?.hasPrefix("writes are not lost, reads are not outdated: "), true, "\(run)")
+        expectEqual(
+            run.failures.first?.hasPrefix("writes are not lost, reads are not outdated: "),
+            true,
+            "\(run)"
+        )
     }
 
     @Test func reports_escapeWhatTheyShow() throws {

@@ -16,7 +16,12 @@ public enum Fault: Hashable, Sendable {
     ///   leaves the cluster first, which is the default of client agents. Service instances deregister.
     /// - `down`: the time from the exit to the start. Nil for 1 s if the restart is graceful, otherwise none.
     case restart(
-        Selector, wipingData: Bool = false, atNewAddress: Bool = false, graceful: Bool = false, down: Duration? = nil)
+        Selector,
+        wipingData: Bool = false,
+        atNewAddress: Bool = false,
+        graceful: Bool = false,
+        down: Duration? = nil
+    )
     /// Freezes agents, like `SIGSTOP`: their ports accept connections, but requests get no answer.
     case pause(Selector)
     /// Resumes paused agents.
@@ -74,7 +79,10 @@ public enum Fault: Hashable, Sendable {
         public var tags: [String]
 
         public init(
-            deregisters: Bool = true, drain: Duration = .seconds(5), startup: Duration? = nil, parallel: Int = 1,
+            deregisters: Bool = true,
+            drain: Duration = .seconds(5),
+            startup: Duration? = nil,
+            parallel: Int = 1,
             tags: [String] = []
         ) {
             self.deregisters = deregisters
@@ -127,13 +135,20 @@ public enum Fault: Hashable, Sendable {
             FaultTarget(agents: try aim.agents(agents))
         case .lag(let agents, _), .fillDisk(let agents), .slowDisk(let agents, _):
             FaultTarget(agents: try servers(agents, &aim))
-        case .recover(let agents): FaultTarget(agents: try servers(agents, &aim))
-        case .partition(let groups): try Self.target(ofGroups: groups, &aim)
-        case .oneWay(let from, let to): try Self.target(from: from, to: to, &aim)
-        case .slow(let agents, let to, _, _), .lose(let agents, let to, _): try links(of: agents, to: to, &aim)
-        case .transferLeadership(let to): FaultTarget(agents: try Self.successors(to, &aim))
-        case .scale(let service, _): try scaled(service, &aim)
-        case .deploy(let selector, _): FaultTarget(agents: try instances(selector, &aim))
+        case .recover(let agents):
+            FaultTarget(agents: try servers(agents, &aim))
+        case .partition(let groups):
+            try Self.target(ofGroups: groups, &aim)
+        case .oneWay(let from, let to):
+            try Self.target(from: from, to: to, &aim)
+        case .slow(let agents, let to, _, _), .lose(let agents, let to, _):
+            try links(of: agents, to: to, &aim)
+        case .transferLeadership(let to):
+            FaultTarget(agents: try Self.successors(to, &aim))
+        case .scale(let service, _):
+            try scaled(service, &aim)
+        case .deploy(let selector, _):
+            FaultTarget(agents: try instances(selector, &aim))
         }
     }
 
@@ -147,31 +162,56 @@ public enum Fault: Hashable, Sendable {
 
     var effect: FaultEffect {
         switch self {
-        case .crash: .onAgents { $0.isCrashed = true }
-        case .leave: .onAgents { $0.hasLeft = true }
-        case .pause: .onAgents { $0.isFrozen = true }
-        case .lag(_, .time(let time)): .onAgents { $0.lagTime = max($0.lagTime, time) }
-        case .lag(_, .entries(let count)): .onAgents { $0.lagEntries = max($0.lagEntries, count) }
-        case .skewClock: .onAgents { $0.isClockWrong = true }
-        case .fillDisk: .onAgents { $0.isDiskFull = true }
-        case .slowDisk(_, let latency): .onAgents { $0.diskLatency = max($0.diskLatency, latency) }
-        case .gray(_, let gray): .onAgents { $0.gray = gray }
-        case .dns(_, let trouble): .onAgents { $0.dns = trouble }
-        case .deploy, .upgrade: .onAgents { _ in }
+        case .crash:
+            .onAgents { $0.isCrashed = true }
+        case .leave:
+            .onAgents { $0.hasLeft = true }
+        case .pause:
+            .onAgents { $0.isFrozen = true }
+        case .lag(_, .time(let time)):
+            .onAgents { $0.lagTime = max($0.lagTime, time) }
+        case .lag(_, .entries(let count)):
+            .onAgents { $0.lagEntries = max($0.lagEntries, count) }
+        case .skewClock:
+            .onAgents { $0.isClockWrong = true }
+        case .fillDisk:
+            .onAgents { $0.isDiskFull = true }
+        case .slowDisk(_, let latency):
+            .onAgents { $0.diskLatency = max($0.diskLatency, latency) }
+        case .gray(_, let gray):
+            .onAgents { $0.gray = gray }
+        case .dns(_, let trouble):
+            .onAgents { $0.dns = trouble }
+        case .deploy, .upgrade:
+            .onAgents { _ in }
         case .slow(_, _, let latency, let jitter):
             .onLinks {
                 $0.latency += latency
                 $0.jitter += jitter
             }
-        case .lose(_, _, let ratio): .onLinks { if $0.loss.isBelow(ratio) { $0.loss = ratio } }
-        case .partition, .oneWay: .partition
-        case .restart(_, _, _, let graceful, let down): graceful || down != nil ? .onAgents { _ in } : .momentary
-        case .resume, .transferLeadership, .scale, .recover: .momentary
+        case .lose(_, _, let ratio):
+            .onLinks {
+                if $0.loss.isBelow(ratio) {
+                    $0.loss = ratio
+                }
+            }
+        case .partition, .oneWay:
+            .partition
+        case .restart(_, _, _, let graceful, let down):
+            graceful || down != nil ? .onAgents { _ in } : .momentary
+        case .resume, .transferLeadership, .scale, .recover:
+            .momentary
         }
     }
 
     /// True if the fault is over at once, so that it cannot be undone.
-    package var isMomentary: Bool { if case .momentary = effect { true } else { false } }
+    package var isMomentary: Bool {
+        if case .momentary = effect {
+            true
+        } else {
+            false
+        }
+    }
 
     /// True if the fault can be undone after a given time.
     package var takesLifetime: Bool { !Self.momentaryKinds.contains(kind) }
@@ -207,7 +247,13 @@ struct AgentFaults: Equatable, Sendable {
 }
 
 extension AgentFaults {
-    init(_ faults: [Fault]) { for fault in faults { if case .onAgents(let change) = fault.effect { change(&self) } } }
+    init(_ faults: [Fault]) {
+        for fault in faults {
+            if case .onAgents(let change) = fault.effect {
+                change(&self)
+            }
+        }
+    }
 }
 
 /// Every kind of fault, described once: its JSON, its schema and its command follow from its form.
@@ -219,18 +265,29 @@ extension Fault: Formed {
 
     private static let processForms: [Form<Fault>] = [
         Form("crash", "Kills agents, like kill -9", agents, make: { .crash($0) }) {
-            if case .crash(let agents) = $0 { agents } else { nil }
+            if case .crash(let agents) = $0 {
+                agents
+            } else {
+                nil
+            }
         },
         Form(
-            "restart", "Restarts agents: with kill -9, or gracefully with SIGTERM", agents,
+            "restart",
+            "Restarts agents: with kill -9, or gracefully with SIGTERM",
+            agents,
             .flag("wipe_data", "Start with an empty data directory."),
             .flag("new_address", "Give client agents another address, as replaced machines have."),
             .flag(
                 "graceful",
                 "Stop with SIGTERM, like systemctl restart, instead of kill -9. Agents with leave_on_terminate leave "
-                    + "the cluster first: by default client agents, but not servers."),
+                    + "the cluster first: by default client agents, but not servers."
+            ),
             Field.optional(
-                .duration("down", "How long each agent is down. Default of restart: 1s if graceful, else 0s.")),
+                .duration(
+                    "down",
+                    "How long each agent is down. Default of restart: 1s if graceful, else 0s."
+                )
+            ),
             make: { .restart($0, wipingData: $1, atNewAddress: $2, graceful: $3, down: $4) }
         ) {
             if case .restart(let agents, let wipesData, let moves, let graceful, let down) = $0 {
@@ -240,37 +297,83 @@ extension Fault: Formed {
             }
         },
         Form("pause", "Freezes agents, like kill -STOP", agents, make: { .pause($0) }) {
-            if case .pause(let agents) = $0 { agents } else { nil }
+            if case .pause(let agents) = $0 {
+                agents
+            } else {
+                nil
+            }
         },
         Form("resume", "Resumes paused agents", agents, make: { .resume($0) }) {
-            if case .resume(let agents) = $0 { agents } else { nil }
+            if case .resume(let agents) = $0 {
+                agents
+            } else {
+                nil
+            }
         },
         Form("leave", "Makes agents leave their cluster gracefully", agents, make: { .leave($0) }) {
-            if case .leave(let agents) = $0 { agents } else { nil }
+            if case .leave(let agents) = $0 {
+                agents
+            } else {
+                nil
+            }
         },
         Form(
-            "upgrade", "Starts agents again with another Consul release", agents,
-            .spelled("to", as: ConsulRelease.form, "The release, such as 2.0. An older one makes it a rollback."),
+            "upgrade",
+            "Starts agents again with another Consul release",
+            agents,
+            .spelled(
+                "to",
+                as: ConsulRelease.form,
+                "The release, such as 2.0. An older one makes it a rollback."
+            ),
             .flag("waits", else: true, "Wait until each server is a healthy voter again. Default: true."),
             Field.optional(
-                .duration("down", "How long each agent is away. Default: 20s for each of several servers, else 1s.")),
+                .duration(
+                    "down",
+                    "How long each agent is away. Default: 20s for each of several servers, else 1s."
+                )
+            ),
             make: { .upgrade($0, to: $1, waits: $2, down: $3) }
-        ) { if case .upgrade(let agents, let to, let waits, let down) = $0 { (agents, to, waits, down) } else { nil } },
+        ) {
+            if case .upgrade(let agents, let to, let waits, let down) = $0 {
+                (agents, to, waits, down)
+            } else {
+                nil
+            }
+        },
     ]
 
     private static let networkForms: [Form<Fault>] = [
         Form(
-            "partition", "Cuts the network between groups of agents",
+            "partition",
+            "Cuts the network between groups of agents",
             .groups("groups", "The groups to separate. Agents that are in no group form one more."),
             make: { .partition($0) }
-        ) { if case .partition(let groups) = $0 { groups } else { nil } },
+        ) {
+            if case .partition(let groups) = $0 {
+                groups
+            } else {
+                nil
+            }
+        },
         Form(
-            "partition", "Cuts the network between groups of agents",
+            "partition",
+            "Cuts the network between groups of agents",
             .selectors("from", "The agents whose messages are lost."),
-            .selectors("to", "The agents that these messages were for."), make: { .oneWay(from: $0, to: $1) }
-        ) { if case .oneWay(let from, let to) = $0 { (from, to) } else { nil } },
+            .selectors("to", "The agents that these messages were for."),
+            make: { .oneWay(from: $0, to: $1) }
+        ) {
+            if case .oneWay(let from, let to) = $0 {
+                (from, to)
+            } else {
+                nil
+            }
+        },
         Form(
-            "slow", "Adds latency to the links of agents", agents, to,
+            "slow",
+            "Adds latency to the links of agents",
+            agents,
+            to,
             .duration("latency", else: .zero, "The latency to add to each message."),
             .duration("jitter", else: .zero, "The maximum random latency on top."),
             make: { agents, to, latency, jitter in
@@ -287,82 +390,211 @@ extension Fault: Formed {
             }
         },
         Form(
-            "lose", "Drops messages on the links of agents", agents, to,
+            "lose",
+            "Drops messages on the links of agents",
+            agents,
+            to,
             .ratio("ratio", "The share of messages to drop, such as 0.1 or 1/10."),
             make: { agents, to, ratio in
-                if ratio.numerator == 0 { throw SettingError("must be above zero", field: "ratio") }
+                if ratio.numerator == 0 {
+                    throw SettingError("must be above zero", field: "ratio")
+                }
                 return .lose(agents, to: to, ratio)
             }
-        ) { if case .lose(let agents, let to, let ratio) = $0 { (agents, to, ratio) } else { nil } },
+        ) {
+            if case .lose(let agents, let to, let ratio) = $0 {
+                (agents, to, ratio)
+            } else {
+                nil
+            }
+        },
     ]
 
     private static let serverForms: [Form<Fault>] = [
         Form(
-            "lag", "Makes servers apply committed entries late", agents,
+            "lag",
+            "Makes servers apply committed entries late",
+            agents,
             .duration("time", in: Field<Duration>.aboveZero, "The delay of each entry."),
             make: { .lag($0, by: .time($1)) }
-        ) { if case .lag(let agents, .time(let time)) = $0 { (agents, time) } else { nil } },
+        ) {
+            if case .lag(let agents, .time(let time)) = $0 {
+                (agents, time)
+            } else {
+                nil
+            }
+        },
         Form(
-            "lag", "Makes servers apply committed entries late", agents,
+            "lag",
+            "Makes servers apply committed entries late",
+            agents,
             .integer("entries", in: 1...1_000_000_000, "The number of latest entries to hold back."),
             make: { .lag($0, by: .entries($1)) }
-        ) { if case .lag(let agents, .entries(let count)) = $0 { (agents, count) } else { nil } },
+        ) {
+            if case .lag(let agents, .entries(let count)) = $0 {
+                (agents, count)
+            } else {
+                nil
+            }
+        },
         Form(
-            "transfer_leadership", "Transfers leadership to another server",
-            Field.optional(.selector("to", "The next leader. Default: the server with the most complete log.")),
+            "transfer_leadership",
+            "Transfers leadership to another server",
+            Field.optional(
+                .selector(
+                    "to",
+                    "The next leader. Default: the server with the most complete log."
+                )
+            ),
             make: { .transferLeadership(to: $0) }
-        ) { if case .transferLeadership(let to) = $0 { .some(to) } else { nil } },
+        ) {
+            if case .transferLeadership(let to) = $0 {
+                .some(to)
+            } else {
+                nil
+            }
+        },
         Form(
-            "skew_clock", "Makes the clocks of agents wrong", agents,
+            "skew_clock",
+            "Makes the clocks of agents wrong",
+            agents,
             .duration(
-                "offset", in: Field<Duration>.offsets, else: .zero, "How far the clock is ahead; negative if behind."),
+                "offset",
+                in: Field<Duration>.offsets,
+                else: .zero,
+                "How far the clock is ahead; negative if behind."
+            ),
             .number("rate", in: rates, else: 1, "The clock's speed; 1 is normal, 2 is twice as fast."),
             make: { agents, offset, rate in
                 if offset == .zero && rate == 1 {
-                    throw SettingError("needs an offset other than 0s, or a rate other than 1", field: "skew_clock")
+                    throw SettingError(
+                        "needs an offset other than 0s, or a rate other than 1",
+                        field: "skew_clock"
+                    )
                 }
+
                 return .skewClock(agents, offset: offset, rate: rate)
             }
-        ) { if case .skewClock(let agents, let offset, let rate) = $0 { (agents, offset, rate) } else { nil } },
+        ) {
+            if case .skewClock(let agents, let offset, let rate) = $0 {
+                (agents, offset, rate)
+            } else {
+                nil
+            }
+        },
         Form("fill_disk", "Fills the disks of servers", agents, make: { .fillDisk($0) }) {
-            if case .fillDisk(let agents) = $0 { agents } else { nil }
+            if case .fillDisk(let agents) = $0 {
+                agents
+            } else {
+                nil
+            }
         },
         Form(
-            "slow_disk", "Makes the disks of servers slow", agents,
+            "slow_disk",
+            "Makes the disks of servers slow",
+            agents,
             .duration("latency", in: Field<Duration>.aboveZero, "The time that each write takes."),
             make: { .slowDisk($0, latency: $1) }
-        ) { if case .slowDisk(let agents, let latency) = $0 { (agents, latency) } else { nil } },
+        ) {
+            if case .slowDisk(let agents, let latency) = $0 {
+                (agents, latency)
+            } else {
+                nil
+            }
+        },
         Form(
-            "gray", "Makes agents accept requests, but fail or stall them", agents,
-            .text("error", "The error that answers every request."), make: { .gray($0, .error($1)) }
-        ) { if case .gray(let agents, .error(let text)) = $0 { (agents, text) } else { nil } },
+            "gray",
+            "Makes agents accept requests, but fail or stall them",
+            agents,
+            .text("error", "The error that answers every request."),
+            make: { .gray($0, .error($1)) }
+        ) {
+            if case .gray(let agents, .error(let text)) = $0 {
+                (agents, text)
+            } else {
+                nil
+            }
+        },
         Form(
-            "gray", "Makes agents accept requests, but fail or stall them", agents,
-            .durationOrForever("stall", "The delay of every request, or forever."), make: { .gray($0, .stall($1)) }
-        ) { if case .gray(let agents, .stall(let time)) = $0 { (agents, time) } else { nil } },
+            "gray",
+            "Makes agents accept requests, but fail or stall them",
+            agents,
+            .durationOrForever("stall", "The delay of every request, or forever."),
+            make: { .gray($0, .stall($1)) }
+        ) {
+            if case .gray(let agents, .stall(let time)) = $0 {
+                (agents, time)
+            } else {
+                nil
+            }
+        },
         Form(
-            "dns", "Makes the DNS servers of agents fail", agents, .choice("answers", "The answer to every DNS query."),
+            "dns",
+            "Makes the DNS servers of agents fail",
+            agents,
+            .choice("answers", "The answer to every DNS query."),
             make: { .dns($0, $1) }
-        ) { if case .dns(let agents, let trouble) = $0 { (agents, trouble) } else { nil } },
-        Form("recover", "Restarts servers with a peers.json that lists only them", agents, make: { .recover($0) }) {
-            if case .recover(let agents) = $0 { agents } else { nil }
+        ) {
+            if case .dns(let agents, let trouble) = $0 {
+                (agents, trouble)
+            } else {
+                nil
+            }
+        },
+        Form(
+            "recover",
+            "Restarts servers with a peers.json that lists only them",
+            agents,
+            make: { .recover($0) }
+        ) {
+            if case .recover(let agents) = $0 {
+                agents
+            } else {
+                nil
+            }
         },
     ]
 
     private static let instanceForms: [Form<Fault>] = [
         Form(
-            "scale", "Starts or removes instances of a service", .text("service", upTo: 128, "The service."),
-            .integer("count", in: 0...1_000, "The number of instances that it has then."), make: { .scale($0, to: $1) }
-        ) { if case .scale(let service, let count) = $0 { (service, count) } else { nil } },
+            "scale",
+            "Starts or removes instances of a service",
+            .text("service", upTo: 128, "The service."),
+            .integer("count", in: 0...1_000, "The number of instances that it has then."),
+            make: { .scale($0, to: $1) }
+        ) {
+            if case .scale(let service, let count) = $0 {
+                (service, count)
+            } else {
+                nil
+            }
+        },
         Form(
-            "deploy", "Replaces instances, as an orchestrator does", agents,
-            .flag("deregister", else: true, "The old instances deregister before they end. Default: true."),
+            "deploy",
+            "Replaces instances, as an orchestrator does",
+            agents,
+            .flag(
+                "deregister",
+                else: true,
+                "The old instances deregister before they end. Default: true."
+            ),
             .duration("drain", else: .seconds(5), "How long they still answer then. Default: 5s."),
-            Field.optional(.duration("startup", "The time until a new instance answers. Default: as configured, 2s.")),
+            Field.optional(
+                .duration(
+                    "startup",
+                    "The time until a new instance answers. Default: as configured, 2s."
+                )
+            ),
             .integer(
-                "parallel", in: 1...1_000, else: 1, "The number of instances to replace at the same time. Default: 1."),
+                "parallel",
+                in: 1...1_000,
+                else: 1,
+                "The number of instances to replace at the same time. Default: 1."
+            ),
             .texts("tags", upTo: 64, "The tags of the new instances. Default: those of the old ones."),
-            make: { .deploy($0, Deployment(deregisters: $1, drain: $2, startup: $3, parallel: $4, tags: $5)) }
+            make: {
+                .deploy($0, Deployment(deregisters: $1, drain: $2, startup: $3, parallel: $4, tags: $5))
+            }
         ) {
             if case .deploy(let agents, let plan) = $0 {
                 (agents, plan.deregisters, plan.drain, plan.startup, plan.parallel, plan.tags)

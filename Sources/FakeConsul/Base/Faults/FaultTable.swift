@@ -14,7 +14,9 @@ package struct Injection: Hashable, Sendable {
 
 /// The JSON form: `{"kind":"crash","selector":"leader","for":"30s"}`.
 extension Injection: JSONWritable {
-    func write(to json: inout JSONWriter) { json.object { json in writeMembers(to: &json) } }
+    func write(to json: inout JSONWriter) {
+        json.object { json in writeMembers(to: &json) }
+    }
 
     package var json: JSONValue { JSONWriter.document(write) }
 
@@ -22,7 +24,9 @@ extension Injection: JSONWritable {
     func writeMembers(to json: inout JSONWriter) {
         json.member("kind", fault.kind)
         fault.writeFields(to: &json)
-        if let lifetime { json.member("for", lifetime) }
+        if let lifetime {
+            json.member("for", lifetime)
+        }
     }
 
     /// Reads the JSON form, and refuses values that make no sense. Selectors are checked later, against the `Roster`.
@@ -30,7 +34,9 @@ extension Injection: JSONWritable {
         do throws(SettingError) {
             var object = try StrictObject(body)
             try self.init(reading: &object)
-        } catch { throw FaultRefusal(error.description) }
+        } catch {
+            throw FaultRefusal(error.description)
+        }
     }
 
     init(reading object: inout StrictObject) throws(SettingError) {
@@ -39,13 +45,16 @@ extension Injection: JSONWritable {
             let kinds = Fault.names.joined(separator: ", ")
             throw SettingError("unknown kind \(GoQuote.quote(kind)); the kinds are \(kinds)")
         }
+
         self.fault = fault
         lifetime = try object.duration("for", in: .nanoseconds(Int64.min) ... .nanoseconds(Int64.max))
         try object.finish()
         guard let lifetime else { return }
+
         if case .restart = fault, !fault.isMomentary {
             throw object.error("for", "cannot be used with restart: set the downtime with down")
         }
+
         guard fault.takesLifetime else {
             throw object.error("for", "cannot be used with \(kind), which is over at once")
         }
@@ -75,7 +84,11 @@ struct FaultTable: Sendable {
     /// Only active faults can be changed.
     subscript(id: FaultID) -> ActiveFault? {
         get { active.first { $0.id == id } }
-        set { if let newValue, let place = active.firstIndex(where: { $0.id == id }) { active[place] = newValue } }
+        set {
+            if let newValue, let place = active.firstIndex(where: { $0.id == id }) {
+                active[place] = newValue
+            }
+        }
     }
 
     mutating func takeID() -> FaultID {
@@ -83,9 +96,12 @@ struct FaultTable: Sendable {
         return FaultID(lastNumber)
     }
 
-    mutating func insert(_ fault: ActiveFault) { active.append(fault) }
+    mutating func insert(_ fault: ActiveFault) {
+        active.append(fault)
+    }
 
-    @discardableResult mutating func remove(_ id: FaultID) -> ActiveFault? {
+    @discardableResult
+    mutating func remove(_ id: FaultID) -> ActiveFault? {
         active.firstIndex { $0.id == id }.map { active.remove(at: $0) }
     }
 
@@ -97,13 +113,18 @@ struct FaultTable: Sendable {
         for index in active.indices where matches(active[index].fault) {
             guard active[index].agents.contains(agent) else { continue }
             active[index].agents.removeAll { $0 == agent }
-            if active[index].agents.isEmpty { over.append(active[index]) }
+            if active[index].agents.isEmpty {
+                over.append(active[index])
+            }
         }
+
         active.removeAll { fault in over.contains { $0.id == fault.id } }
         return over
     }
 
-    func state(of agent: Int) -> AgentFaults { AgentFaults(active.filter { $0.agents.contains(agent) }.map(\.fault)) }
+    func state(of agent: Int) -> AgentFaults {
+        AgentFaults(active.filter { $0.agents.contains(agent) }.map(\.fault))
+    }
 
     /// Returns how far the agent's clock is ahead. The errors of several faults add up.
     func clockError(of agent: Int, at now: Instant) -> Duration {
@@ -116,12 +137,16 @@ struct FaultTable: Sendable {
 
     func clockRate(of agent: Int) -> Double {
         var rate = 1.0
-        for case (_, .skewClock(_, _, let own)) in skews(of: agent) { rate += own - 1 }
+        for case (_, .skewClock(_, _, let own)) in skews(of: agent) {
+            rate += own - 1
+        }
         return max(rate, Fault.rates.lowerBound)
     }
 
     private func skews(of agent: Int) -> [(Instant, Fault)] {
-        if active.isEmpty { return [] }
+        if active.isEmpty {
+            return []
+        }
         return active.filter { $0.agents.contains(agent) }.map { ($0.since, $0.fault) }
     }
 }
@@ -152,17 +177,27 @@ extension Ratio {
 public struct FaultID: Hashable, Comparable, Sendable, CustomStringConvertible {
     let number: Int
 
-    init(_ number: Int) { self.number = number }
+    init(_ number: Int) {
+        self.number = number
+    }
 
     init?(_ text: String) {
-        guard text.hasPrefix("f"), let number = Int(text.dropFirst()), number > 0, text == "f\(number)" else {
+        guard text.hasPrefix("f"),
+            let number = Int(text.dropFirst()),
+            number > 0,
+            text == "f\(number)"
+        else {
             return nil
         }
+
         self.number = number
     }
 
     public var description: String { "f\(number)" }
-    public static func < (a: FaultID, b: FaultID) -> Bool { a.number < b.number }
+
+    public static func < (a: FaultID, b: FaultID) -> Bool {
+        a.number < b.number
+    }
 }
 
 struct ActiveFault: Sendable {

@@ -27,18 +27,24 @@ struct Roster: Sendable {
     var datacenters: [String] { members.map(\.datacenter).unique }
 
     var text: String {
-        let names = members.prefix(20).map { $0.isLeader ? "\($0.name) (leader)" : $0.name }.joined(separator: ", ")
+        let names = members.prefix(20)
+            .map { $0.isLeader ? "\($0.name) (leader)" : $0.name }
+            .joined(separator: ", ")
         return members.count > 20 ? "\(names) and \(members.count - 20) more" : names
     }
 
     var noLeader: FaultRefusal { FaultRefusal("there is no leader yet; the agents are \(text)") }
 
     func name(of number: Int) -> String {
-        if members.indices.contains(number) { return members[number].name }
+        if members.indices.contains(number) {
+            return members[number].name
+        }
         return programs.first { $0.number == number }?.name ?? ""
     }
 
-    func names(of agents: [Int]) -> String { agents.map(name).joined(separator: ", ") }
+    func names(of agents: [Int]) -> String {
+        agents.map(name).joined(separator: ", ")
+    }
 }
 
 /// Looks up the selectors of one fault.
@@ -66,33 +72,48 @@ struct Aim {
     ///
     /// - Throws: `FaultRefusal` if no agent matches.
     mutating func agents(_ selector: Selector) throws(FaultRefusal) -> [Int] {
-        if case .several(let selectors) = selector.role { return try agents(selectors) }
+        if case .several(let selectors) = selector.role {
+            return try agents(selectors)
+        }
+
         if let datacenter = selector.datacenter, !roster.datacenters.contains(datacenter) {
             let names = roster.datacenters.joined(separator: ", ")
             throw FaultRefusal("unknown datacenter \(GoQuote.quote(datacenter)); the datacenters are \(names)")
         }
+
         var found: [Int] = []
         for datacenter in roster.datacenters where selector.datacenter.map({ $0 == datacenter }) ?? true {
             found += members(selector.role, in: datacenter, isNamed: selector.datacenter != nil)
         }
+
         guard found.isEmpty else { return found.sorted() }
-        if selector.role == .leader { throw roster.noLeader }
+
+        if selector.role == .leader {
+            throw roster.noLeader
+        }
+
         if case .named(let name) = selector.role, selector.datacenter == nil {
             let programs = roster.programs.filter { $0.name == name || $0.service == name }.map(\.number)
-            if !programs.isEmpty, includesPrograms { return programs }
+            if !programs.isEmpty, includesPrograms {
+                return programs
+            }
             if !programs.isEmpty {
                 throw FaultRefusal("\(roster.names(of: programs)): service instances cannot have this fault")
             }
         }
+
         let names = includesPrograms ? roster.programs.flatMap { [$0.service, $0.name] } : []
         let near = NearestWord.hint(for: selector.description, among: names) ?? ""
         throw FaultRefusal(
-            "no agent matches \(GoQuote.quote(selector.description)); the agents are \(roster.text)\(near)")
+            "no agent matches \(GoQuote.quote(selector.description)); the agents are \(roster.text)\(near)"
+        )
     }
 
     mutating func agents(_ selectors: [Selector]) throws(FaultRefusal) -> [Int] {
         var found: Set<Int> = []
-        for selector in selectors { found.formUnion(try agents(selector)) }
+        for selector in selectors {
+            found.formUnion(try agents(selector))
+        }
         return found.sorted()
     }
 
@@ -100,16 +121,26 @@ struct Aim {
         let here = roster.members.indices.filter { roster.members[$0].datacenter == datacenter }
         let servers = here.filter { roster.members[$0].isServer }
         switch role {
-        case .all: return here
-        case .servers: return servers
-        case .clients: return here.filter { !roster.members[$0].isServer }
-        case .leader: return servers.filter { roster.members[$0].isLeader }
-        case .followers: return servers.filter { !roster.members[$0].isLeader }
-        case .follower: return one(of: servers.filter { !roster.members[$0].isLeader }, as: role, in: datacenter)
-        case .client: return one(of: here.filter { !roster.members[$0].isServer }, as: role, in: datacenter)
-        case .minority: return Array(order(of: servers, in: datacenter).prefix(max(0, servers.count - 1) / 2))
-        case .majority: return Array(order(of: servers, in: datacenter).dropFirst(max(0, servers.count - 1) / 2))
-        case .several: return []
+        case .all:
+            return here
+        case .servers:
+            return servers
+        case .clients:
+            return here.filter { !roster.members[$0].isServer }
+        case .leader:
+            return servers.filter { roster.members[$0].isLeader }
+        case .followers:
+            return servers.filter { !roster.members[$0].isLeader }
+        case .follower:
+            return one(of: servers.filter { !roster.members[$0].isLeader }, as: role, in: datacenter)
+        case .client:
+            return one(of: here.filter { !roster.members[$0].isServer }, as: role, in: datacenter)
+        case .minority:
+            return Array(order(of: servers, in: datacenter).prefix(max(0, servers.count - 1) / 2))
+        case .majority:
+            return Array(order(of: servers, in: datacenter).dropFirst(max(0, servers.count - 1) / 2))
+        case .several:
+            return []
         case .machine(let name):
             let agents = members(.named(name), in: datacenter, isNamed: isNamed)
             return agents + roster.programs.filter { includesPrograms && agents.contains($0.agent) }.map(\.number)
@@ -120,17 +151,28 @@ struct Aim {
         }
     }
 
-    private mutating func one(of candidates: [Int], as role: Selector.Role, in datacenter: String) -> [Int] {
+    private mutating func one(
+        of candidates: [Int],
+        as role: Selector.Role,
+        in datacenter: String
+    ) -> [Int] {
         let selector = Selector(role, datacenter: datacenter)
-        if let known = drawn[selector] { return [known] }
+        if let known = drawn[selector] {
+            return [known]
+        }
+
         let running = candidates.filter { roster.members[$0].isRunning }
         guard let agent = random.pick(from: running.isEmpty ? candidates : running) else { return [] }
+
         drawn[selector] = agent
         return [agent]
     }
 
     private mutating func order(of servers: [Int], in datacenter: String) -> [Int] {
-        if let order = orders[datacenter] { return order }
+        if let order = orders[datacenter] {
+            return order
+        }
+
         var order = servers
         random.shuffle(&order)
         orders[datacenter] = order

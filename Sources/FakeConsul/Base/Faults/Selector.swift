@@ -57,19 +57,35 @@ public struct Selector: Hashable, Sendable {
     public static let all = Selector(.all)
     public static let minority = Selector(.minority)
     public static let majority = Selector(.majority)
-    public static func named(_ name: String) -> Selector { Selector(.named(name)) }
-    public static func machine(_ agent: String) -> Selector { Selector(.machine(agent)) }
+
+    public static func named(_ name: String) -> Selector {
+        Selector(.named(name))
+    }
+
+    public static func machine(_ agent: String) -> Selector {
+        Selector(.machine(agent))
+    }
 
     /// Returns the same selector, limited to one datacenter.
     public func `in`(_ datacenter: String) -> Selector {
-        if case .several(let selectors) = role { return Selector(.several(selectors.map { $0.in(datacenter) })) }
+        if case .several(let selectors) = role {
+            return Selector(.several(selectors.map { $0.in(datacenter) }))
+        }
         return Selector(role, datacenter: datacenter)
     }
 
     private static let machinePrefix = "machine:"
+
     static let words: [(word: String, role: Role)] = [
-        ("leader", .leader), ("followers", .followers), ("follower", .follower), ("servers", .servers),
-        ("clients", .clients), ("client", .client), ("all", .all), ("minority", .minority), ("majority", .majority),
+        ("leader", .leader),
+        ("followers", .followers),
+        ("follower", .follower),
+        ("servers", .servers),
+        ("clients", .clients),
+        ("client", .client),
+        ("all", .all),
+        ("minority", .minority),
+        ("majority", .majority),
     ]
 }
 
@@ -83,17 +99,22 @@ extension Selector: CustomStringConvertible, ExpressibleByStringLiteral, Express
         guard text.utf8.count <= Self.longest else {
             throw FaultRefusal("a selector must be at most \(Self.longest) bytes long")
         }
+
         let parts = text.split(separator: ",", omittingEmptySubsequences: false)
         if parts.count > 1 {
             role = .several(try parts.map { (part) throws(FaultRefusal) in try Selector(String(part)) })
             datacenter = nil
             return
         }
+
         let at = text.lastIndex(of: "@")
         let name = at.map { String(text[..<$0]) } ?? text
         datacenter = at.map { String(text[text.index(after: $0)...]) }
         guard !name.isEmpty else { throw FaultRefusal("a selector must not be empty") }
-        guard datacenter != "" else { throw FaultRefusal("\(GoQuote.quote(text)) needs a datacenter after the @") }
+        guard datacenter != "" else {
+            throw FaultRefusal("\(GoQuote.quote(text)) needs a datacenter after the @")
+        }
+
         let isMachine = name.hasPrefix(Self.machinePrefix)
         role =
             Self.words.first { $0.word == name }?.role
@@ -102,17 +123,31 @@ extension Selector: CustomStringConvertible, ExpressibleByStringLiteral, Express
 
     /// Parses the text form. An invalid literal becomes a name that no agent has.
     public init(stringLiteral text: String) {
-        do throws(FaultRefusal) { self = try Selector(text) } catch { self = .named(text) }
+        do throws(FaultRefusal) {
+            self = try Selector(text)
+        } catch {
+            self = .named(text)
+        }
     }
 
-    public init(arrayLiteral selectors: Selector...) { self.init(.several(selectors)) }
+    public init(arrayLiteral selectors: Selector...) {
+        self.init(.several(selectors))
+    }
 
     /// The text form, such as `followers@dc2`.
     public var description: String {
-        if case .several(let selectors) = role { return selectors.map(\.description).joined(separator: ",") }
+        if case .several(let selectors) = role {
+            return selectors.map(\.description).joined(separator: ",")
+        }
+
         var text = Self.words.first { $0.role == role }?.word ?? ""
-        if case .named(let name) = role { text = name }
-        if case .machine(let name) = role { text = Self.machinePrefix + name }
+        if case .named(let name) = role {
+            text = name
+        }
+        if case .machine(let name) = role {
+            text = Self.machinePrefix + name
+        }
+
         return datacenter.map { text + "@" + $0 } ?? text
     }
 }
@@ -124,7 +159,9 @@ public struct FaultRefusal: Error, Hashable, Sendable, CustomStringConvertible {
     /// The reason, in a form that can be shown to users.
     public let description: String
 
-    init(_ description: String) { self.description = description }
+    init(_ description: String) {
+        self.description = description
+    }
 }
 
 extension Field<Selector> {
@@ -135,9 +172,15 @@ extension Field<Selector> {
 
 extension Field<[Selector]> {
     package static func selectors(_ name: String, _ summary: String) -> Self {
-        Self(name, .list(.selector), summary, else: nil, write: { $0.map(\.description).write(to: &$1) }) { object in
-            try object.take(name).map { try object.selectors($0, at: name) }
-        }
+        Self(
+            name,
+            .list(.selector),
+            summary,
+            else: nil,
+            write: {
+                $0.map(\.description).write(to: &$1)
+            }
+        ) { object in try object.take(name).map { try object.selectors($0, at: name) } }
     }
 }
 
@@ -152,11 +195,16 @@ extension Field<[[Selector]]> {
                 throw object.mismatch(name, "a list of lists of selectors", value)
             }
             guard groups.count <= Selector.maxSelectors else { throw object.tooManySelectors(name) }
-            if groups.isEmpty { throw object.error(name, "must have at least one group") }
+
+            if groups.isEmpty {
+                throw object.error(name, "must have at least one group")
+            }
+
             let selectors = try groups.map { try object.selectors($0, at: name) }
             guard selectors.reduce(0, { $0 + $1.count }) <= Selector.maxSelectors else {
                 throw object.tooManySelectors(name)
             }
+
             return selectors
         }
     }
@@ -177,6 +225,7 @@ extension Field<Duration?> {
                 object = copy
                 return nil
             }
+
             let time = try object.duration(name, in: Field<Duration>.aboveZero)
             return try object.required(name, time)
         } write: { time, json in
@@ -198,7 +247,11 @@ extension StrictObject {
     }
 
     private func selector(_ text: String, at name: String) throws(SettingError) -> Selector {
-        do throws(FaultRefusal) { return try Selector(text) } catch { throw self.error(name, error.description) }
+        do throws(FaultRefusal) {
+            return try Selector(text)
+        } catch {
+            throw self.error(name, error.description)
+        }
     }
 
     fileprivate func tooManySelectors(_ name: String) -> SettingError {
@@ -210,7 +263,11 @@ extension StrictObject {
             throw error(name, "must be a list of selectors, not \(value.shownInErrors): put it in [ ]")
         }
         guard elements.count <= Selector.maxSelectors else { throw tooManySelectors(name) }
-        if elements.isEmpty { throw error(name, "must name at least one agent") }
+
+        if elements.isEmpty {
+            throw error(name, "must name at least one agent")
+        }
+
         return try elements.map { (element) throws(SettingError) in
             guard case .string(let text) = element else {
                 throw error(name, "a selector must be a string, not \(element.shownInErrors)")

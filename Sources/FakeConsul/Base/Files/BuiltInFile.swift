@@ -15,15 +15,24 @@ package struct BuiltInFile: @unchecked Sendable {
         var next = cfiles_files()
         while let file = next?.pointee, let start = file.start, let end = file.end, let name = file.name {
             files.append(
-                BuiltInFile(name: String(cString: name), bytes: UnsafeBufferPointer(start: start, count: end - start)))
+                BuiltInFile(
+                    name: String(cString: name),
+                    bytes: UnsafeBufferPointer(start: start, count: end - start)
+                )
+            )
+
             next = next?.successor()
         }
+
         return files
     }()
+
     private static let byName = Dictionary(all.map { ($0.name, $0) }) { $1 }
 
     /// Returns the file with this name, or nil. Files of scenarios have their folder before it: `Library/gone.hcl`.
-    package static func named(_ name: String) -> BuiltInFile? { byName[name] }
+    package static func named(_ name: String) -> BuiltInFile? {
+        byName[name]
+    }
 
     /// Returns the lines of a table, without the word that each begins with.
     static func lines(of name: String) -> [(name: String, text: String)] {
@@ -31,15 +40,16 @@ package struct BuiltInFile: @unchecked Sendable {
         Array(named(name)?.content ?? []).split(separator: UInt8(ascii: "\n")).map { line in
             let name = line.prefix { $0 != UInt8(ascii: " ") }
             return (
-                String(decoding: name, as: UTF8.self), String(decoding: line.dropFirst(name.count + 1), as: UTF8.self)
+                String(decoding: name, as: UTF8.self),
+                String(decoding: line.dropFirst(name.count + 1), as: UTF8.self)
             )
         }
     }
 
     /// The names of the files in a folder, without folder and ending, in the order of `CFiles.c`.
     package static func names(in folder: String) -> [String] {
-        all.map(\.name).filter { $0.hasPrefix(folder + "/") }.map { name in
-            String(name.dropFirst(folder.count + 1).prefix { $0 != "." })
-        }
+        all.map(\.name)
+            .filter { $0.hasPrefix(folder + "/") }
+            .map { name in String(name.dropFirst(folder.count + 1).prefix { $0 != "." }) }
     }
 }

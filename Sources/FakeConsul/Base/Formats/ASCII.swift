@@ -3,7 +3,9 @@
 extension String {
     /// Compares two strings, ignoring the case of the letters A to Z, as for header names (RFC 9110 §5.1).
     func equalsIgnoringASCIICase(_ other: String) -> Bool {
-        if utf8.count != other.utf8.count { return false }
+        if utf8.count != other.utf8.count {
+            return false
+        }
         return self == other || zip(utf8, other.utf8).allSatisfy { $0.lowercasedASCII == $1.lowercasedASCII }
     }
 }
@@ -22,7 +24,9 @@ extension UInt8 {
     var isBlank: Bool { self == 0x20 || self == 0x09 }
 
     var hexDigit: UInt8? {
-        if isASCIIDigit { return self & 0x0f }
+        if isASCIIDigit {
+            return self & 0x0f
+        }
         let letter = (self | 0x20) &- 0x61
         return letter < 6 ? letter &+ 10 : nil
     }
@@ -46,16 +50,26 @@ extension UnsafeBufferPointer<UInt8> {
     func equalsIgnoringASCIICase(_ text: StaticString) -> Bool {
         guard count == text.utf8CodeUnitCount else { return false }
         let other = UnsafeBufferPointer(start: text.utf8Start, count: count)
-        for index in 0..<count where self[index].lowercasedASCII != other[index].lowercasedASCII { return false }
+        for index in 0..<count where self[index].lowercasedASCII != other[index].lowercasedASCII {
+            return false
+        }
         return true
     }
 
-    func part(_ range: Range<Int>) -> UnsafeBufferPointer<UInt8> { UnsafeBufferPointer(rebasing: self[range]) }
+    func part(_ range: Range<Int>) -> UnsafeBufferPointer<UInt8> {
+        UnsafeBufferPointer(rebasing: self[range])
+    }
 
     var trimmed: UnsafeBufferPointer<UInt8> {
         var range = startIndex..<endIndex
-        while let first = range.first, self[first].isBlank { range = range.lowerBound + 1..<range.upperBound }
-        while let last = range.last, self[last].isBlank { range = range.lowerBound..<range.upperBound - 1 }
+        while let first = range.first, self[first].isBlank {
+            range = range.lowerBound + 1..<range.upperBound
+        }
+
+        while let last = range.last, self[last].isBlank {
+            range = range.lowerBound..<range.upperBound - 1
+        }
+
         return part(range)
     }
 
@@ -76,17 +90,26 @@ struct ByteSearch: Sendable {
     /// For each prefix of the needle, the length of the longest shorter prefix that it ends with.
     private let fallback: [Int]
 
-    init(_ needle: String) { self.init(Array(needle.utf8)) }
+    init(_ needle: String) {
+        self.init(Array(needle.utf8))
+    }
 
     init(_ needle: [UInt8]) {
         self.needle = needle
         var fallback = [Int](repeating: 0, count: self.needle.count)
         var length = 0
         for index in self.needle.indices.dropFirst() {
-            while length > 0 && self.needle[length] != self.needle[index] { length = fallback[length - 1] }
-            if self.needle[length] == self.needle[index] { length += 1 }
+            while length > 0 && self.needle[length] != self.needle[index] {
+                length = fallback[length - 1]
+            }
+
+            if self.needle[length] == self.needle[index] {
+                length += 1
+            }
+
             fallback[index] = length
         }
+
         self.fallback = fallback
     }
 
@@ -103,10 +126,19 @@ struct ByteSearch: Sendable {
         while index != bytes.endIndex {
             let byte = bytes[index]
             bytes.formIndex(after: &index)
-            while length > 0 && needle[length] != byte { length = fallback[length - 1] }
-            if needle[length] == byte { length += 1 }
-            if length == needle.count { return index }
+
+            while length > 0 && needle[length] != byte {
+                length = fallback[length - 1]
+            }
+
+            if needle[length] == byte {
+                length += 1
+            }
+            if length == needle.count {
+                return index
+            }
         }
+
         return nil
     }
 }

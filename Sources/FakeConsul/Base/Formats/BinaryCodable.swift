@@ -25,7 +25,9 @@ extension BinaryCodable {
         guard reader.isAtEnd else { throw FormatError("\(reader.remaining) bytes too many") }
     }
 
-    static func write(_ list: [Self], to writer: inout BinaryWriter) { writer.array(list) { $1.write(to: &$0) } }
+    static func write(_ list: [Self], to writer: inout BinaryWriter) {
+        writer.array(list) { $1.write(to: &$0) }
+    }
 
     static func readList(from reader: inout BinaryReader) throws(FormatError) -> [Self] {
         try reader.array { (reader) throws(FormatError) in try Self(from: &reader) }
@@ -49,7 +51,9 @@ extension BinaryRecord {
     init(from reader: inout BinaryReader) throws(FormatError) {
         self.init()
         fields(&reader)
-        if let failure = reader.failure { throw failure }
+        if let failure = reader.failure {
+            throw failure
+        }
     }
 }
 
@@ -65,7 +69,9 @@ extension BinaryFields {
     }
 
     mutating func callAsFunction(
-        _ first: inout some BinaryCodable, _ second: inout some BinaryCodable, _ third: inout some BinaryCodable
+        _ first: inout some BinaryCodable,
+        _ second: inout some BinaryCodable,
+        _ third: inout some BinaryCodable
     ) {
         self(&first, &second)
         self(&third)
@@ -73,19 +79,27 @@ extension BinaryFields {
 }
 
 extension BinaryWriter: BinaryFields {
-    mutating func callAsFunction(_ field: inout some BinaryCodable) { field.write(to: &self) }
+    mutating func callAsFunction(_ field: inout some BinaryCodable) {
+        field.write(to: &self)
+    }
 }
 
 extension BinaryReader: BinaryFields {
     /// After the first error, the other fields keep their values. The record's `init` throws the error.
     mutating func callAsFunction<Field: BinaryCodable>(_ field: inout Field) {
         guard failure == nil else { return }
-        do throws(FormatError) { field = try Field(from: &self) } catch { failure = error }
+        do throws(FormatError) {
+            field = try Field(from: &self)
+        } catch {
+            failure = error
+        }
     }
 }
 
 extension Bool: BinaryCodable {
-    func write(to writer: inout BinaryWriter) { writer.byte(self ? 1 : 0) }
+    func write(to writer: inout BinaryWriter) {
+        writer.byte(self ? 1 : 0)
+    }
 
     init(from reader: inout BinaryReader) throws(FormatError) {
         let byte = try reader.byte()
@@ -95,24 +109,38 @@ extension Bool: BinaryCodable {
 }
 
 extension UInt8: BinaryCodable {
-    func write(to writer: inout BinaryWriter) { writer.byte(self) }
+    func write(to writer: inout BinaryWriter) {
+        writer.byte(self)
+    }
 
-    init(from reader: inout BinaryReader) throws(FormatError) { self = try reader.byte() }
+    init(from reader: inout BinaryReader) throws(FormatError) {
+        self = try reader.byte()
+    }
 
-    static func write(_ list: [UInt8], to writer: inout BinaryWriter) { writer.bytes(list) }
+    static func write(_ list: [UInt8], to writer: inout BinaryWriter) {
+        writer.bytes(list)
+    }
 
-    static func readList(from reader: inout BinaryReader) throws(FormatError) -> [UInt8] { try reader.bytes() }
+    static func readList(from reader: inout BinaryReader) throws(FormatError) -> [UInt8] {
+        try reader.bytes()
+    }
 }
 
 extension UInt64: BinaryCodable {
-    func write(to writer: inout BinaryWriter) { writer.uint(self) }
+    func write(to writer: inout BinaryWriter) {
+        writer.uint(self)
+    }
 
-    init(from reader: inout BinaryReader) throws(FormatError) { self = try reader.uint() }
+    init(from reader: inout BinaryReader) throws(FormatError) {
+        self = try reader.uint()
+    }
 }
 
 /// Numbers near zero take few bytes.
 extension Int64: BinaryCodable {
-    func write(to writer: inout BinaryWriter) { writer.uint(UInt64(bitPattern: self << 1 ^ self >> 63)) }
+    func write(to writer: inout BinaryWriter) {
+        writer.uint(UInt64(bitPattern: self << 1 ^ self >> 63))
+    }
 
     init(from reader: inout BinaryReader) throws(FormatError) {
         let value = try reader.uint()
@@ -123,7 +151,11 @@ extension Int64: BinaryCodable {
 /// Other integers are stored as `Int64` or `UInt64`.
 extension BinaryCodable where Self: FixedWidthInteger {
     func write(to writer: inout BinaryWriter) {
-        if Self.isSigned { Int64(self).write(to: &writer) } else { writer.uint(UInt64(self)) }
+        if Self.isSigned {
+            Int64(self).write(to: &writer)
+        } else {
+            writer.uint(UInt64(self))
+        }
     }
 
     init(from reader: inout BinaryReader) throws(FormatError) {
@@ -138,31 +170,49 @@ extension UInt: BinaryCodable {}
 extension UInt32: BinaryCodable {}
 
 extension Double: BinaryCodable {
-    func write(to writer: inout BinaryWriter) { writer.fixed(bitPattern) }
+    func write(to writer: inout BinaryWriter) {
+        writer.fixed(bitPattern)
+    }
 
-    init(from reader: inout BinaryReader) throws(FormatError) { self.init(bitPattern: try reader.fixed()) }
+    init(from reader: inout BinaryReader) throws(FormatError) {
+        self.init(bitPattern: try reader.fixed())
+    }
 }
 
 extension String: BinaryCodable {
-    func write(to writer: inout BinaryWriter) { writer.bytes(utf8) }
+    func write(to writer: inout BinaryWriter) {
+        writer.bytes(utf8)
+    }
 
-    init(from reader: inout BinaryReader) throws(FormatError) { self = GoText.string(try reader.bytes()) }
+    init(from reader: inout BinaryReader) throws(FormatError) {
+        self = GoText.string(try reader.bytes())
+    }
 }
 
 extension Duration: BinaryCodable {
-    func write(to writer: inout BinaryWriter) { nanoseconds.write(to: &writer) }
+    func write(to writer: inout BinaryWriter) {
+        nanoseconds.write(to: &writer)
+    }
 
-    init(from reader: inout BinaryReader) throws(FormatError) { self = .nanoseconds(try Int64(from: &reader)) }
+    init(from reader: inout BinaryReader) throws(FormatError) {
+        self = .nanoseconds(try Int64(from: &reader))
+    }
 }
 
 extension Instant: BinaryCodable {
-    func write(to writer: inout BinaryWriter) { nanoseconds.write(to: &writer) }
+    func write(to writer: inout BinaryWriter) {
+        nanoseconds.write(to: &writer)
+    }
 
-    init(from reader: inout BinaryReader) throws(FormatError) { self.init(nanoseconds: try reader.value()) }
+    init(from reader: inout BinaryReader) throws(FormatError) {
+        self.init(nanoseconds: try reader.value())
+    }
 }
 
 extension VirtualClock: BinaryCodable {
-    func write(to writer: inout BinaryWriter) { writer.values(outside, inside, rate) }
+    func write(to writer: inout BinaryWriter) {
+        writer.values(outside, inside, rate)
+    }
 
     init(from reader: inout BinaryReader) throws(FormatError) {
         self.init(outside: try reader.value(), inside: try reader.value())
@@ -170,14 +220,19 @@ extension VirtualClock: BinaryCodable {
             pause(at: outside)
             return
         }
-        if Self.rates.contains(rate) { resume(at: outside, rate: rate) }
+
+        if Self.rates.contains(rate) {
+            resume(at: outside, rate: rate)
+        }
     }
 }
 
 extension Optional: BinaryCodable where Wrapped: BinaryCodable {
     func write(to writer: inout BinaryWriter) {
         writer.value(self != nil)
-        if let self { writer.value(self) }
+        if let self {
+            writer.value(self)
+        }
     }
 
     init(from reader: inout BinaryReader) throws(FormatError) {
@@ -186,9 +241,13 @@ extension Optional: BinaryCodable where Wrapped: BinaryCodable {
 }
 
 extension Array: BinaryCodable where Element: BinaryCodable {
-    func write(to writer: inout BinaryWriter) { Element.write(self, to: &writer) }
+    func write(to writer: inout BinaryWriter) {
+        Element.write(self, to: &writer)
+    }
 
-    init(from reader: inout BinaryReader) throws(FormatError) { self = try Element.readList(from: &reader) }
+    init(from reader: inout BinaryReader) throws(FormatError) {
+        self = try Element.readList(from: &reader)
+    }
 }
 
 extension Dictionary: BinaryCodable where Key: BinaryCodable, Value: BinaryCodable {
@@ -207,7 +266,9 @@ extension Dictionary: BinaryCodable where Key: BinaryCodable, Value: BinaryCodab
 }
 
 extension RawRepresentable where Self: BinaryCodable, RawValue: BinaryCodable {
-    func write(to writer: inout BinaryWriter) { rawValue.write(to: &writer) }
+    func write(to writer: inout BinaryWriter) {
+        rawValue.write(to: &writer)
+    }
 
     init(from reader: inout BinaryReader) throws(FormatError) {
         let raw = try RawValue(from: &reader)

@@ -7,13 +7,17 @@ struct BinaryReader {
     /// The first error in the fields of a record.
     var failure: FormatError?
 
-    init(_ bytes: [UInt8]) { input = bytes }
+    init(_ bytes: [UInt8]) {
+        input = bytes
+    }
 
     var isAtEnd: Bool { remaining == 0 }
 
     var remaining: Int { input.count - position }
 
-    func broken(_ what: String) -> FormatError { FormatError("\(what) at byte \(position)") }
+    func broken(_ what: String) -> FormatError {
+        FormatError("\(what) at byte \(position)")
+    }
 
     mutating func byte() throws(FormatError) -> UInt8 {
         guard position < input.count else { throw broken("unexpected end") }
@@ -27,14 +31,19 @@ struct BinaryReader {
             let next = try byte()
             guard shift < 63 || next <= 1 else { break }
             value |= UInt64(next & 0x7f) << shift
-            if next < 0x80 { return value }
+            if next < 0x80 {
+                return value
+            }
         }
+
         throw broken("number too large")
     }
 
     mutating func fixed() throws(FormatError) -> UInt64 {
         var value: UInt64 = 0
-        for shift in stride(from: UInt64(0), to: 64, by: 8) { value |= UInt64(try byte()) << shift }
+        for shift in stride(from: UInt64(0), to: 64, by: 8) {
+            value |= UInt64(try byte()) << shift
+        }
         return value
     }
 
@@ -55,19 +64,26 @@ struct BinaryReader {
         return Int(count)
     }
 
-    mutating func array<Value>(_ read: (inout BinaryReader) throws(FormatError) -> Value) throws(FormatError) -> [Value]
-    {
+    mutating func array<Value>(
+        _ read: (inout BinaryReader) throws(FormatError) -> Value
+    ) throws(FormatError) -> [Value] {
         let count = try count()
         var values: [Value] = []
+
         // A hostile count allocates no more memory than the input has bytes.
         values.reserveCapacity(min(count, remaining / max(1, MemoryLayout<Value>.stride)))
-        for _ in 0..<count { values.append(try read(&self)) }
+        for _ in 0..<count {
+            values.append(try read(&self))
+        }
+
         return values
     }
 
     /// Reads the elements of a list without keeping them.
     mutating func each<Value: BinaryCodable>(_ use: (Value) throws(FormatError) -> Void) throws(FormatError) {
-        for _ in 0..<(try count()) { try use(try Value(from: &self)) }
+        for _ in 0..<(try count()) {
+            try use(try Value(from: &self))
+        }
     }
 }
 
@@ -78,9 +94,13 @@ struct BinaryWriter {
     private(set) var bytes: [UInt8] = []
 
     /// Reserves enough space for most records of the write-ahead log.
-    init() { bytes.reserveCapacity(256) }
+    init() {
+        bytes.reserveCapacity(256)
+    }
 
-    mutating func byte(_ value: UInt8) { bytes.append(value) }
+    mutating func byte(_ value: UInt8) {
+        bytes.append(value)
+    }
 
     mutating func uint(_ value: UInt64) {
         var rest = value
@@ -93,7 +113,9 @@ struct BinaryWriter {
 
     /// Writes a number in eight bytes, the lowest first. This suits hashes and other numbers that are rarely small.
     mutating func fixed(_ value: UInt64) {
-        for shift in stride(from: UInt64(0), to: 64, by: 8) { bytes.append(UInt8(truncatingIfNeeded: value >> shift)) }
+        for shift in stride(from: UInt64(0), to: 64, by: 8) {
+            bytes.append(UInt8(truncatingIfNeeded: value >> shift))
+        }
     }
 
     mutating func bytes(_ value: some Collection<UInt8>) {
@@ -101,9 +123,13 @@ struct BinaryWriter {
         bytes.append(contentsOf: value)
     }
 
-    mutating func value(_ value: some BinaryCodable) { value.write(to: &self) }
+    mutating func value(_ value: some BinaryCodable) {
+        value.write(to: &self)
+    }
 
-    mutating func values<each Part: BinaryCodable>(_ part: repeat each Part) { repeat (each part).write(to: &self) }
+    mutating func values<each Part: BinaryCodable>(_ part: repeat each Part) {
+        repeat (each part).write(to: &self)
+    }
 
     /// Writes a case of an enum: its number, then its associated values.
     mutating func choice<each Part: BinaryCodable>(_ number: UInt8, _ part: repeat each Part) {
@@ -113,7 +139,9 @@ struct BinaryWriter {
 
     mutating func array<Value>(_ values: [Value], _ write: (inout BinaryWriter, Value) -> Void) {
         uint(UInt64(values.count))
-        for value in values { write(&self, value) }
+        for value in values {
+            write(&self, value)
+        }
     }
 }
 

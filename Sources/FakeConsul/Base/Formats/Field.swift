@@ -14,7 +14,10 @@ extension Field where Value: Equatable {
     ///   - standard: the value of a missing field; nil if the field is required.
     ///   - take: reads the field, or returns nil if it is missing.
     init(
-        _ name: String, _ schema: Schema, _ summary: String, else standard: Value?,
+        _ name: String,
+        _ schema: Schema,
+        _ summary: String,
+        else standard: Value?,
         write: @escaping @Sendable (Value, inout JSONWriter) -> Void,
         take: @escaping @Sendable (inout StrictObject) throws -> Value?
     ) {
@@ -23,8 +26,11 @@ extension Field where Value: Equatable {
             let value = try take(&object) ?? standard
             return try object.required(name, value)
         }
+
         self.write = { value, json in
-            if value == standard { return }
+            if value == standard {
+                return
+            }
             json.key(name)
             write(value, &json)
         }
@@ -39,21 +45,28 @@ extension Field {
             object.mention(members.map(\.name))
             return try members.contains { object.has($0.name) } ? field.read(&object) : nil
         } write: { value, json in
-            if let value { field.write(value, &json) }
+            if let value {
+                field.write(value, &json)
+            }
         }
     }
 
     /// The same field as another type. Fields of types that are only read need no way back.
     package func converted<Other>(
-        _ read: @escaping @Sendable (Value) throws -> Other, back write: (@Sendable (Other) -> Value)? = nil
+        _ read: @escaping @Sendable (Value) throws -> Other,
+        back write: (@Sendable (Other) -> Value)? = nil
     ) -> Field<Other> {
         Field<Other>(members: members) { object in
             let value = try self.read(&object)
-            do { return try read(value) } catch let error as SettingError {
+            do {
+                return try read(value)
+            } catch let error as SettingError {
                 throw SettingError(error.reason, field: object.place(of: error.field))
             }
         } write: {
-            if let write { self.write(write($0), &$1) }
+            if let write {
+                self.write(write($0), &$1)
+            }
         }
     }
 }
@@ -83,9 +96,16 @@ extension Field {
             }
             return try (object.list(name, upTo: limit) ?? []).map { try Element($0.value, at: $0.path) }
         } write: { elements, json in
-            if elements.isEmpty { return }
+            if elements.isEmpty {
+                return
+            }
+
             json.key(name)
-            json.array { json in for element in elements { json.document(element.json) } }
+            json.array { json in
+                for element in elements {
+                    json.document(element.json)
+                }
+            }
         }
     }
 }
@@ -94,7 +114,10 @@ extension Field {
 
 extension Field<String> {
     package static func text(
-        _ name: String, upTo limit: Int = StrictObject.longestText, else standard: String? = nil, _ summary: String
+        _ name: String,
+        upTo limit: Int = StrictObject.longestText,
+        else standard: String? = nil,
+        _ summary: String
     ) -> Self {
         Self(name, .text(), summary, else: standard, write: { $1.string($0) }) { try $0.text(name, upTo: limit) }
     }
@@ -104,8 +127,17 @@ extension Field<[String]> {
     /// A list of texts, empty by default.
     package static func texts(_ name: String, upTo limit: Int, _ summary: String) -> Self {
         Self(
-            name, .list(.text()), summary, else: [],
-            write: { texts, json in json.array { for text in texts { $0.string(text) } } }
+            name,
+            .list(.text()),
+            summary,
+            else: [],
+            write: { texts, json in
+                json.array {
+                    for text in texts {
+                        $0.string(text)
+                    }
+                }
+            }
         ) { try $0.texts(name, upTo: limit) }
     }
 }
@@ -119,20 +151,31 @@ extension Field<Bool> {
 
 extension Field<Int> {
     package static func integer(
-        _ name: String, in range: ClosedRange<Int>, else standard: Int? = nil, _ summary: String
+        _ name: String,
+        in range: ClosedRange<Int>,
+        else standard: Int? = nil,
+        _ summary: String
     ) -> Self {
         Self(name, .integer, summary, else: standard, write: { $1.int($0) }) { try $0.integer(name, in: range) }
     }
 }
 
 extension Field<Double> {
-    package static func number(_ name: String, in range: ClosedRange<Double>, else standard: Double, _ summary: String)
-        -> Self
-    {
+    package static func number(
+        _ name: String,
+        in range: ClosedRange<Double>,
+        else standard: Double,
+        _ summary: String
+    ) -> Self {
         // JSON has no infinity, so this writes a text, which the reader rejects.
         let write = { @Sendable (value: Double, json: inout JSONWriter) in
-            if value.isFinite { json.double(value) } else { json.string("\(value)") }
+            if value.isFinite {
+                json.double(value)
+            } else {
+                json.string("\(value)")
+            }
         }
+
         return Self(name, .number, summary, else: standard, write: write) { object in
             guard let number = try object.number(name) else { return nil }
             guard range.contains(number) else {
@@ -146,7 +189,11 @@ extension Field<Double> {
 
 extension Field<JSONValue> {
     /// Any value.
-    package static func value(_ name: String, else standard: JSONValue? = nil, _ summary: String) -> Self {
+    package static func value(
+        _ name: String,
+        else standard: JSONValue? = nil,
+        _ summary: String
+    ) -> Self {
         Self(name, .any, summary, else: standard, write: { $1.document($0) }) { $0.take(name) }
     }
 }
@@ -159,7 +206,9 @@ extension Field<Duration> {
     package static let offsets = Duration.zero - longest...longest
 
     package static func duration(
-        _ name: String, in range: ClosedRange<Duration> = .zero...longest, else standard: Duration? = nil,
+        _ name: String,
+        in range: ClosedRange<Duration> = .zero...longest,
+        else standard: Duration? = nil,
         _ summary: String
     ) -> Self {
         Self(name, .duration, summary, else: standard, write: { $1.string(GoDuration.format($0)) }) {
@@ -172,8 +221,12 @@ extension Field where Value: Equatable & LosslessStringConvertible {
     /// A value with a text form of its own.
     ///
     /// - Parameter form: the form for error messages: `a rate such as "2/s"`.
-    package static func spelled(_ name: String, as form: String, else standard: Value? = nil, _ summary: String) -> Self
-    {
+    package static func spelled(
+        _ name: String,
+        as form: String,
+        else standard: Value? = nil,
+        _ summary: String
+    ) -> Self {
         Self(name, .text(), summary, else: standard, write: { $1.string($0.description) }) { object in
             guard let value = object.take(name) else { return nil }
             guard case .string(let text) = value, let value = Value(text) else {

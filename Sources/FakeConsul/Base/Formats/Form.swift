@@ -23,7 +23,9 @@ extension Form {
     ///   - make: makes a value from its fields. May throw a `SettingError` for an invalid combination.
     ///   - parts: takes a value of this kind apart; returns nil for other kinds. Types that are only read have none.
     package init<each Part: Sendable>(
-        _ name: String, _ summary: String, _ fields: repeat Field<each Part>,
+        _ name: String,
+        _ summary: String,
+        _ fields: repeat Field<each Part>,
         make: @escaping @Sendable (repeat each Part) throws -> Value,
         parts: @escaping @Sendable (Value) -> (repeat each Part)? = { _ in nil }
     ) {
@@ -34,10 +36,13 @@ extension Form {
         self.members = members
         read = { object in
             let values = (repeat try (each fields).read(&object))
-            do { return try make(repeat each values) } catch let error as SettingError {
+            do {
+                return try make(repeat each values)
+            } catch let error as SettingError {
                 throw SettingError(error.reason, field: object.place(of: error.field))
             }
         }
+
         fits = { parts($0) != nil }
         write = { value, json in
             guard let values = parts(value) else { return }
@@ -47,25 +52,31 @@ extension Form {
 }
 
 /// A type whose values have forms. A kind may have several, with different fields.
-package protocol Formed: Sendable { static var forms: [Form<Self>] { get } }
+package protocol Formed: Sendable {
+    static var forms: [Form<Self>] { get }
+}
 
 extension Formed {
     /// The names of all kinds, in the order of their forms.
     package static var names: [String] {
-        forms.indices.filter { index in !forms[..<index].contains { $0.name == forms[index].name } }.map {
-            forms[$0].name
-        }
+        forms.indices
+            .filter { index in !forms[..<index].contains { $0.name == forms[index].name } }
+            .map { forms[$0].name }
     }
 
     private var form: Form<Self> {
-        guard let form = Self.forms.first(where: { $0.fits(self) }) else { preconditionFailure("\(self) has no form") }
+        guard let form = Self.forms.first(where: { $0.fits(self) }) else {
+            preconditionFailure("\(self) has no form")
+        }
         return form
     }
 
     /// The name of the value's kind.
     package var formName: String { form.name }
 
-    func writeFields(to json: inout JSONWriter) { form.write(self, &json) }
+    func writeFields(to json: inout JSONWriter) {
+        form.write(self, &json)
+    }
 
     /// Reads the fields of a kind. The caller rejects any fields that are left.
     ///
@@ -73,28 +84,45 @@ extension Formed {
     init?(_ name: String, reading object: inout StrictObject) throws(SettingError) {
         let forms = Self.forms.filter { $0.name == name }
         guard let first = forms.first else { return nil }
+
         var form = first
         if forms.count > 1 {
             var chosen = forms.filter { form in form.own(among: forms).contains { object.has($0) } }
-            if chosen.isEmpty { chosen = forms.filter { $0.own(among: forms).isEmpty } }
+            if chosen.isEmpty {
+                chosen = forms.filter { $0.own(among: forms).isEmpty }
+            }
+
             guard chosen.count == 1 else {
                 throw SettingError(
-                    "pass either " + Self.alternatives(forms), field: object.path.isEmpty ? name : object.path)
+                    "pass either " + Self.alternatives(forms),
+                    field: object.path.isEmpty ? name : object.path
+                )
             }
+
             form = chosen[0]
         }
+
         self = try Self.read(form, from: &object)
     }
 
-    private static func read(_ form: Form<Self>, from object: inout StrictObject) throws(SettingError) -> Self {
-        do { return try form.read(&object) } catch { throw error as? SettingError ?? SettingError("\(error)") }
+    private static func read(
+        _ form: Form<Self>,
+        from object: inout StrictObject
+    ) throws(SettingError) -> Self {
+        do {
+            return try form.read(&object)
+        } catch {
+            throw error as? SettingError ?? SettingError("\(error)")
+        }
     }
 
     /// Returns the alternatives for an error message: `time or entries`, or `groups, or from and to`.
     private static func alternatives(_ forms: [Form<Self>]) -> String {
         let names = forms.map { $0.own(among: forms) }
-        return names.map { $0.joined(separator: " and ") }.joined(
-            separator: names.allSatisfy { $0.count == 1 } ? " or " : ", or ")
+        return
+            names
+            .map { $0.joined(separator: " and ") }
+            .joined(separator: names.allSatisfy { $0.count == 1 } ? " or " : ", or ")
     }
 
     /// Reads a value among other fields. The field named after a kind selects that kind: `crash = "leader"`.
@@ -106,17 +134,21 @@ extension Formed {
                 form.name != name && given.contains(form.name) && form.members.contains { $0.name == name }
             }
         }
+
         let fields = Self.names + Self.forms.flatMap { $0.members.map(\.name) }
         if kinds.isEmpty, let stray = object.rest.first(where: { !fields.contains($0) }) {
             let near = NearestWord.hint(for: stray, among: fields)
             throw object.unknown(stray, among: near == nil ? Self.names : fields)
         }
+
         guard kinds.count == 1, let value = try Self(kinds[0], reading: &object) else {
             let words =
                 kinds.isEmpty
-                ? "needs one of " + Self.names.joined(separator: ", ") : "has both \(kinds[0]) and \(kinds[1])"
+                ? "needs one of " + Self.names.joined(separator: ", ")
+                : "has both \(kinds[0]) and \(kinds[1])"
             throw SettingError(words, field: object.path)
         }
+
         self = value
     }
 
@@ -135,34 +167,48 @@ extension Form {
     /// The same kind as a part of another type. There, its first field is named after the kind: `crash = "leader"`. If
     /// that field is optional, `true` stands for its default.
     package func within<Other>(
-        _ wrap: @escaping @Sendable (Value) -> Other, _ unwrap: @escaping @Sendable (Other) -> Value?
+        _ wrap: @escaping @Sendable (Value) -> Other,
+        _ unwrap: @escaping @Sendable (Other) -> Value?
     ) -> Form<Other> {
         let first = members[0]
         let schema = first.isRequired ? first.schema : .oneOf([first.schema, .flag])
         return Form<Other>(
-            name: name, summary: summary, members: [Schema.Member(name, schema, summary + ".")] + members.dropFirst(),
+            name: name,
+            summary: summary,
+            members: [Schema.Member(name, schema, summary + ".")] + members.dropFirst(),
             read: { [name, read] object in
-                if !first.isRequired, object.peek(name) == .bool(true) { _ = object.take(name) }
+                if !first.isRequired, object.peek(name) == .bool(true) {
+                    _ = object.take(name)
+                }
                 object.rename(name, to: first.name)
                 return wrap(try read(&object))
-            }, fits: { [fits] in unwrap($0).map(fits) ?? false },
+            },
+            fits: { [fits] in unwrap($0).map(fits) ?? false },
             write: { [name, write] other, json in
                 var own = JSONWriter()
-                if let value = unwrap(other) { own.object { write(value, &$0) } }
+                if let value = unwrap(other) {
+                    own.object { write(value, &$0) }
+                }
+
                 guard case .object(let parts)? = JSONValue.reading(own.bytes) else { return }
+
                 if parts.first?.name != first.name {
                     json.key(name)
                     json.bool(true)
                 }
+
                 for (part, value) in parts {
                     json.key(part == first.name ? name : part)
                     json.document(value)
                 }
-            })
+            }
+        )
     }
 
     /// The fields that the other forms of this kind don't have.
     fileprivate func own(among forms: [Form]) -> [String] {
-        members.map(\.name).filter { name in forms.count { $0.members.contains { $0.name == name } } == 1 }
+        members.map(\.name).filter { name in
+            forms.count { $0.members.contains { $0.name == name } } == 1
+        }
     }
 }

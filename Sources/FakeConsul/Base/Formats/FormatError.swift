@@ -5,7 +5,9 @@ package struct FormatError: Error, Equatable, Sendable, CustomStringConvertible 
     package let message: String
     package var description: String { message }
 
-    init(_ message: String) { self.message = message }
+    init(_ message: String) {
+        self.message = message
+    }
 }
 
 /// The name that the JSON parser and decoder use.

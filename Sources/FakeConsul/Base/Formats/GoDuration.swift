@@ -3,20 +3,32 @@
 /// Durations as Go writes and reads them: `1m30s`, `1.5s`, `100ms` (Go's `time.ParseDuration` and `Duration.String`).
 package enum GoDuration {
     /// Parses a duration. Throws Go's errors. As in Go, a duration is a whole number of nanoseconds, up to 292 years.
-    package static func parse(_ text: String) throws(FormatError) -> Duration { .nanoseconds(try nanoseconds(text)) }
+    package static func parse(_ text: String) throws(FormatError) -> Duration {
+        .nanoseconds(try nanoseconds(text))
+    }
 
     static func nanoseconds(_ text: String) throws(FormatError) -> Int64 {
         var rest = Array(text.utf8)[...]
         let isNegative = rest.first == UInt8(ascii: "-")
-        if isNegative || rest.first == UInt8(ascii: "+") { rest.removeFirst() }
-        if rest.elementsEqual("0".utf8) { return 0 }
+        if isNegative || rest.first == UInt8(ascii: "+") {
+            rest.removeFirst()
+        }
+        if rest.elementsEqual("0".utf8) {
+            return 0
+        }
+
         guard !rest.isEmpty else { throw invalid(text) }
+
         var total: UInt64 = 0
         while !rest.isEmpty {
             total &+= try term(&rest, of: text)
             guard total <= 1 << 63 else { throw invalid(text) }
         }
-        if isNegative { return total == 1 << 63 ? .min : -Int64(total) }
+
+        if isNegative {
+            return total == 1 << 63 ? .min : -Int64(total)
+        }
+
         guard let result = Int64(exactly: total) else { throw invalid(text) }
         return result
     }
@@ -26,25 +38,38 @@ package enum GoDuration {
     }
 
     /// Reads a number with its unit. Returns nanoseconds, at most 2^63.
-    private static func term(_ rest: inout ArraySlice<UInt8>, of text: String) throws(FormatError) -> UInt64 {
+    private static func term(
+        _ rest: inout ArraySlice<UInt8>,
+        of text: String
+    ) throws(FormatError) -> UInt64 {
         let whole = leadingDigits(&rest)
         guard whole.isComplete else { throw invalid(text) }
+
         var fraction = (value: UInt64(0), scale: 1.0, isComplete: true)
         if rest.first == UInt8(ascii: ".") {
             rest.removeFirst()
             fraction = leadingDigits(&rest)
         }
+
         guard whole.scale > 1 || fraction.scale > 1 else { throw invalid(text) }
+
         let unit = try unit(&rest, of: text)
         guard whole.value <= (1 << 63) / unit else { throw invalid(text) }
+
         let value = whole.value * unit + UInt64(Double(fraction.value) * (Double(unit) / fraction.scale))
         guard value <= 1 << 63 else { throw invalid(text) }
         return value
     }
 
-    private static func unit(_ rest: inout ArraySlice<UInt8>, of text: String) throws(FormatError) -> UInt64 {
+    private static func unit(
+        _ rest: inout ArraySlice<UInt8>,
+        of text: String
+    ) throws(FormatError) -> UInt64 {
         let name = rest.prefix { $0 != UInt8(ascii: ".") && !$0.isASCIIDigit }
-        guard !name.isEmpty else { throw FormatError("time: missing unit in duration \(quoted(text.utf8))") }
+        guard !name.isEmpty else {
+            throw FormatError("time: missing unit in duration \(quoted(text.utf8))")
+        }
+
         rest.removeFirst(name.count)
         switch String(decoding: name, as: UTF8.self) {
         case "ns": return 1
@@ -59,12 +84,14 @@ package enum GoDuration {
 
     /// Reads the digits at the front. Returns their value and 10 to the power of their number. Digits that would make
     /// the value exceed 2^63 are dropped, and then it is incomplete.
-    private static func leadingDigits(_ rest: inout ArraySlice<UInt8>) -> (
-        value: UInt64, scale: Double, isComplete: Bool
-    ) {
+    private static func leadingDigits(
+        _ rest: inout ArraySlice<UInt8>
+    ) -> (value: UInt64, scale: Double, isComplete: Bool) {
         let digits = rest.prefix(while: \.isASCIIDigit)
         rest.removeFirst(digits.count)
-        var (value, scale) = (UInt64(0), 1.0)
+        var value = UInt64(0)
+        var scale = 1.0
+
         for digit in digits {
             guard value <= (1 << 63) / 10, value * 10 + UInt64(digit - 0x30) <= 1 << 63 else {
                 return (value, scale, false)
@@ -72,6 +99,7 @@ package enum GoDuration {
             value = value * 10 + UInt64(digit - 0x30)
             scale *= 10
         }
+
         return (value, scale, true)
     }
 
@@ -85,11 +113,14 @@ package enum GoDuration {
             default: result += "\\x" + hexadecimal(byte, digits: 2)
             }
         }
+
         return result + "\""
     }
 
     /// Formats a duration like Go: `1h0m5s`, `1.5s`, `100ms`, `0s`.
-    package static func format(_ duration: Duration) -> String { format(nanoseconds: duration.nanoseconds) }
+    package static func format(_ duration: Duration) -> String {
+        format(nanoseconds: duration.nanoseconds)
+    }
 
     static func format(nanoseconds: Int64) -> String {
         let magnitude = nanoseconds.magnitude
@@ -101,17 +132,25 @@ package enum GoDuration {
         case ..<1_000_000_000: return sign + decimal(magnitude, places: 6) + "ms"
         default: break
         }
+
         let minutes = magnitude / 60_000_000_000
         let seconds = decimal(magnitude % 60_000_000_000, places: 9) + "s"
-        if minutes == 0 { return sign + seconds }
-        if minutes < 60 { return "\(sign)\(minutes)m\(seconds)" }
+        if minutes == 0 {
+            return sign + seconds
+        }
+        if minutes < 60 {
+            return "\(sign)\(minutes)m\(seconds)"
+        }
+
         return "\(sign)\(minutes / 60)h\(minutes % 60)m\(seconds)"
     }
 
     /// Returns the number with a decimal point `places` digits from the right, without trailing zeros.
     private static func decimal(_ value: UInt64, places: Int) -> String {
         var divisor: UInt64 = 1
-        for _ in 0..<places { divisor *= 10 }
+        for _ in 0..<places {
+            divisor *= 10
+        }
         let (whole, fraction) = value.quotientAndRemainder(dividingBy: divisor)
         return String(whole) + Timestamp.fraction(fraction, digits: places)
     }

@@ -6,12 +6,17 @@ package enum GoNumber {
     static func int(_ text: String, bits: Int = 64) throws(FormatError) -> Int64 {
         var digits = text[...]
         let isNegative = digits.utf8.first == UInt8(ascii: "-")
-        if isNegative || digits.utf8.first == UInt8(ascii: "+") { digits = digits.dropFirst() }
+        if isNegative || digits.utf8.first == UInt8(ascii: "+") {
+            digits = digits.dropFirst()
+        }
+
         guard let magnitude = magnitude(digits) else { throw .syntax("ParseInt", text) }
+
         let limit = UInt64(1) << UInt64(min(max(bits, 1), 64) - 1)
         guard let value = magnitude.value, value < limit || (isNegative && value == limit) else {
             throw .range("ParseInt", text)
         }
+
         return isNegative ? Int64(truncatingIfNeeded: 0 &- value) : Int64(truncatingIfNeeded: value)
     }
 
@@ -26,7 +31,9 @@ package enum GoNumber {
 
     /// Parses a number like `strconv.Atoi`: accepts a sign and decimal digits.
     static func atoi(_ text: String) throws(FormatError) -> Int {
-        if let value = Int(text) { return value }
+        if let value = Int(text) {
+            return value
+        }
         let digits = text.utf8.dropFirst(text.hasPrefix("-") || text.hasPrefix("+") ? 1 : 0)
         let isNumber = !digits.isEmpty && digits.allSatisfy { (0x30...0x39).contains($0) }
         throw isNumber ? .range("Atoi", text) : .syntax("Atoi", text)
@@ -49,16 +56,25 @@ package enum GoNumber {
         let isSpecial =
             ["inf", "infinity"].contains { $0.utf8.elementsEqual(unsigned) } || bytes.elementsEqual("nan".utf8)
         let plain = String(decoding: bytes.filter { $0 != UInt8(ascii: "_") }, as: UTF8.self)
-        guard isSpecial || isFloat(unsigned), let value = bits == 32 ? Float(plain).map(Double.init) : Double(plain)
-        else { throw .syntax("ParseFloat", text) }
-        if value.isInfinite && !isSpecial { throw .range("ParseFloat", text) }
+        guard isSpecial || isFloat(unsigned),
+            let value = bits == 32 ? Float(plain).map(Double.init) : Double(plain)
+        else {
+            throw .syntax("ParseFloat", text)
+        }
+
+        if value.isInfinite && !isSpecial {
+            throw .range("ParseFloat", text)
+        }
+
         return value
     }
 
     /// Returns false for notations that Swift accepts and Go doesn't.
     private static func isFloat(_ text: [UInt8]) -> Bool {
         guard hasUnderscoresInPlace(text) else { return false }
-        if text.starts(with: "0x".utf8) { return text.contains(UInt8(ascii: "p")) }
+        if text.starts(with: "0x".utf8) {
+            return text.contains(UInt8(ascii: "p"))
+        }
         return text.contains(where: \.isASCIIDigit) && text.allSatisfy { $0.isASCIIDigit || "+-._ep".utf8.contains($0) }
     }
 
@@ -66,12 +82,14 @@ package enum GoNumber {
     private static func magnitude(_ text: Substring) -> (value: UInt64?, Void)? {
         var digits = Array(text.utf8)
         guard hasUnderscoresInPlace(digits) else { return nil }
+
         var radix = 10
         if digits.count >= 2, digits[0] == UInt8(ascii: "0") {
             let prefixed = radixOfPrefix(digits[1])
             digits.removeFirst(prefixed == nil ? 1 : 2)
             radix = prefixed ?? 8
         }
+
         digits.removeAll { $0 == UInt8(ascii: "_") }
         guard !digits.isEmpty, digits.allSatisfy({ Int($0.hexDigit ?? 16) < radix }) else { return nil }
         return (UInt64(String(decoding: digits, as: UTF8.self), radix: radix), ())
@@ -112,22 +130,38 @@ extension FormatError {
 /// Floating-point numbers as Go writes them: the fewest digits that read back as the same number.
 enum GoFloat {
     /// Formats a finite `float64` like Go's `encoding/json`: with an exponent only below 1e-6 and from 1e21 on.
-    static func json(_ value: Double) -> String { text(value, withoutExponent: -6..<21, exponentDigits: 1) }
+    static func json(_ value: Double) -> String {
+        text(value, withoutExponent: -6..<21, exponentDigits: 1)
+    }
 
     /// Formats a number like Go's `%v`: with an exponent below 1e-4 and from 1e6 on.
-    static func format(_ value: Double) -> String { text(value, withoutExponent: -4..<6) }
+    static func format(_ value: Double) -> String {
+        text(value, withoutExponent: -4..<6)
+    }
 
     /// Formats a number like Go's `strconv.FormatFloat(v, 'f', -1, 64)`: never with an exponent.
-    static func plain(_ value: Double) -> String { text(value, withoutExponent: -400..<400) }
+    static func plain(_ value: Double) -> String {
+        text(value, withoutExponent: -400..<400)
+    }
 
     /// - Parameter range: the powers of ten of the first digit for which the text has no exponent.
-    private static func text(_ value: Double, withoutExponent range: Range<Int>, exponentDigits: Int = 2) -> String {
-        if value.isNaN { return "NaN" }
-        if value.isInfinite { return value < 0 ? "-Inf" : "+Inf" }
+    private static func text(
+        _ value: Double,
+        withoutExponent range: Range<Int>,
+        exponentDigits: Int = 2
+    ) -> String {
+        if value.isNaN {
+            return "NaN"
+        }
+        if value.isInfinite {
+            return value < 0 ? "-Inf" : "+Inf"
+        }
+
         let (digits, exponent) = shortestDigits(value.magnitude)
         return (value.sign == .minus ? "-" : "")
             + (range.contains(exponent)
-                ? positional(digits, exponent) : scientific(digits, exponent, exponentDigits: exponentDigits))
+                ? positional(digits, exponent)
+                : scientific(digits, exponent, exponentDigits: exponentDigits))
     }
 
     /// Returns the significant digits, without zeros at either end, and the power of ten of the first digit. Swift's
@@ -137,37 +171,57 @@ enum GoFloat {
         var exponent = 0
         var point: Int?
         let text = Array(magnitude.description.utf8)
+
         for (index, byte) in text.enumerated() {
             if byte == UInt8(ascii: "e") {
                 exponent = Int(String(decoding: text[(index + 1)...], as: UTF8.self)) ?? 0
                 break
             }
-            if byte == UInt8(ascii: ".") { point = digits.count } else { digits.append(byte) }
+
+            if byte == UInt8(ascii: ".") {
+                point = digits.count
+            } else {
+                digits.append(byte)
+            }
         }
+
         exponent += (point ?? digits.count) - 1
         let zeros = digits.prefix { $0 == UInt8(ascii: "0") }.count
         guard zeros < digits.count else { return ([UInt8(ascii: "0")], 0) }
+
         digits.removeFirst(zeros)
-        while digits.last == UInt8(ascii: "0") { digits.removeLast() }
+        while digits.last == UInt8(ascii: "0") {
+            digits.removeLast()
+        }
+
         return (digits, exponent - zeros)
     }
 
     private static func scientific(_ digits: [UInt8], _ exponent: Int, exponentDigits: Int) -> String {
         var text = String(decoding: digits.prefix(1), as: UTF8.self)
-        if digits.count > 1 { text += "." + String(decoding: digits.dropFirst(), as: UTF8.self) }
+        if digits.count > 1 {
+            text += "." + String(decoding: digits.dropFirst(), as: UTF8.self)
+        }
         return text + (exponent < 0 ? "e-" : "e+") + Timestamp.padded(abs(exponent), exponentDigits)
     }
 
     private static func positional(_ digits: [UInt8], _ exponent: Int) -> String {
         let text = String(decoding: digits, as: UTF8.self)
-        if exponent < 0 { return "0." + String(repeating: "0", count: -exponent - 1) + text }
-        if exponent >= digits.count - 1 { return text + String(repeating: "0", count: exponent - digits.count + 1) }
+        if exponent < 0 {
+            return "0." + String(repeating: "0", count: -exponent - 1) + text
+        }
+        if exponent >= digits.count - 1 {
+            return text + String(repeating: "0", count: exponent - digits.count + 1)
+        }
+
         let whole = String(decoding: digits[...exponent], as: UTF8.self)
         return whole + "." + String(decoding: digits[(exponent + 1)...], as: UTF8.self)
     }
 
     /// Converts a number to an integer like Go: if it is out of range, the result is the smallest integer.
-    static func truncated(_ value: Double) -> Int64 { value.magnitude < 0x1p63 ? Int64(value) : .min }
+    static func truncated(_ value: Double) -> Int64 {
+        value.magnitude < 0x1p63 ? Int64(value) : .min
+    }
 
     /// Formats a `float32` like Go's `%f`: with six digits after the point.
     static func fixed(_ value: Float) -> String {

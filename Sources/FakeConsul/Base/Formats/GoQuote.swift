@@ -5,7 +5,9 @@ package enum GoQuote {
     /// Quotes a text like `strconv.Quote`: in double quotes, with escapes for unprintable characters.
     package static func quote(_ text: String) -> String {
         var result = "\""
-        for scalar in text.unicodeScalars { result += escaped(scalar, quote: "\"") }
+        for scalar in text.unicodeScalars {
+            result += escaped(scalar, quote: "\"")
+        }
         return result + "\""
     }
 
@@ -23,10 +25,17 @@ package enum GoQuote {
         case " "..."~": return String(Character(scalar))
         default: break
         }
-        if isPrintable(scalar) { return String(Character(scalar)) }
-        if scalar.value < 0x80 { return "\\x" + hexadecimal(scalar.value, digits: 2) }
+
+        if isPrintable(scalar) {
+            return String(Character(scalar))
+        }
+        if scalar.value < 0x80 {
+            return "\\x" + hexadecimal(scalar.value, digits: 2)
+        }
+
         return scalar.value < 0x10000
-            ? "\\u" + hexadecimal(scalar.value, digits: 4) : "\\U" + hexadecimal(scalar.value, digits: 8)
+            ? "\\u" + hexadecimal(scalar.value, digits: 4)
+            : "\\U" + hexadecimal(scalar.value, digits: 8)
     }
 
     /// Works like Go's `unicode.IsPrint`, except for the space: false for control characters, spaces and so on.
@@ -35,20 +44,24 @@ package enum GoQuote {
         case .control, .format, .surrogate, .privateUse, .unassigned, .lineSeparator, .paragraphSeparator,
             .spaceSeparator:
             return false
-        default: return true
+        default:
+            return true
         }
     }
 
     /// Returns true if Go's `unicode.IsPrint` is true for every character, as Consul requires of paths
     /// (`disable_http_unprintable_char_filter`). Invalid UTF-8 counts as U+FFFD, which is printable.
     static func isPrintable(_ bytes: [UInt8]) -> Bool {
-        if bytes.allSatisfy({ (0x20..<0x7f).contains($0) }) { return true }
+        if bytes.allSatisfy({ (0x20..<0x7f).contains($0) }) {
+            return true
+        }
         return String(decoding: bytes, as: UTF8.self).unicodeScalars.allSatisfy { $0 == " " || isPrintable($0) }
     }
 
     /// Returns the literal at the start of a text, including its quotes. Returns nil if it doesn't end.
     package static func literal<Text: Collection<UInt8>>(startOf text: Text) -> Text.SubSequence? {
         guard let quote = text.first else { return nil }
+
         var isEscaped = false
         for index in text.indices.dropFirst() {
             if isEscaped {
@@ -59,6 +72,7 @@ package enum GoQuote {
                 isEscaped = text[index] == UInt8(ascii: "\\") && quote != UInt8(ascii: "`")
             }
         }
+
         return nil
     }
 
@@ -75,11 +89,15 @@ package enum GoQuote {
     static func unquote(_ literal: some RandomAccessCollection<UInt8>) -> [UInt8]? {
         let bytes = Array(literal)
         guard bytes.count >= 2, let quote = bytes.first, quote == bytes.last else { return nil }
+
         let inner = Array(bytes[1..<bytes.count - 1])
         switch quote {
-        case UInt8(ascii: "`"): return inner.contains(quote) ? nil : inner.filter { $0 != UInt8(ascii: "\r") }
-        case UInt8(ascii: "\""): return inner.contains(UInt8(ascii: "\n")) ? nil : unescape(inner, quote: quote)
-        default: return nil
+        case UInt8(ascii: "`"):
+            return inner.contains(quote) ? nil : inner.filter { $0 != UInt8(ascii: "\r") }
+        case UInt8(ascii: "\""):
+            return inner.contains(UInt8(ascii: "\n")) ? nil : unescape(inner, quote: quote)
+        default:
+            return nil
         }
     }
 
@@ -89,9 +107,14 @@ package enum GoQuote {
         var offset = 0
         while offset < bytes.count {
             let byte = bytes[offset]
-            if byte == quote { return nil }
+            if byte == quote {
+                return nil
+            }
+
             if byte == UInt8(ascii: "\\") {
-                guard let next = appendEscape(in: bytes, at: offset + 1, quote: quote, to: &out) else { return nil }
+                guard let next = appendEscape(in: bytes, at: offset + 1, quote: quote, to: &out) else {
+                    return nil
+                }
                 offset = next
             } else if byte < 0x80 {
                 out.append(byte)
@@ -102,24 +125,42 @@ package enum GoQuote {
                 offset += scalar.width
             }
         }
+
         return out
     }
 
     /// Appends the value of the escape whose letter is at `offset`. Returns the offset after it, or nil if invalid.
-    static func appendEscape(in bytes: [UInt8], at offset: Int, quote: UInt8, to out: inout [UInt8]) -> Int? {
+    static func appendEscape(
+        in bytes: [UInt8],
+        at offset: Int,
+        quote: UInt8,
+        to out: inout [UInt8]
+    ) -> Int? {
         guard offset < bytes.count else { return nil }
+
         let letter = bytes[offset]
         let simple: [UInt8: UInt8] = [
-            0x61: 0x07, 0x62: 0x08, 0x66: 0x0c, 0x6e: 0x0a, 0x72: 0x0d, 0x74: 0x09, 0x76: 0x0b, 0x5c: 0x5c,
+            0x61: 0x07,
+            0x62: 0x08,
+            0x66: 0x0c,
+            0x6e: 0x0a,
+            0x72: 0x0d,
+            0x74: 0x09,
+            0x76: 0x0b,
+            0x5c: 0x5c,
         ]
+
         if let byte = simple[letter] ?? (letter == quote ? quote : nil) {
             out.append(byte)
             return offset + 1
         }
+
         switch letter {
         case UInt8(ascii: "x"), UInt8(ascii: "u"), UInt8(ascii: "U"):
             let digits = letter == UInt8(ascii: "x") ? 2 : letter == UInt8(ascii: "u") ? 4 : 8
-            guard let value = number(in: bytes, at: offset + 1, digits: digits, radix: 16) else { return nil }
+            guard let value = number(in: bytes, at: offset + 1, digits: digits, radix: 16) else {
+                return nil
+            }
             if digits == 2 {
                 out.append(UInt8(truncatingIfNeeded: value))
             } else {
@@ -128,10 +169,15 @@ package enum GoQuote {
             }
             return offset + 1 + digits
         case UInt8(ascii: "0")...UInt8(ascii: "7"):
-            guard let value = number(in: bytes, at: offset, digits: 3, radix: 8), value <= 255 else { return nil }
+            guard let value = number(in: bytes, at: offset, digits: 3, radix: 8),
+                value <= 255
+            else {
+                return nil
+            }
             out.append(UInt8(truncatingIfNeeded: value))
             return offset + 3
-        default: return nil
+        default:
+            return nil
         }
     }
 

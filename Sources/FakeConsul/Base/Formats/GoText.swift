@@ -7,39 +7,73 @@ enum GoText {
     /// `String(decoding:)` replaces a whole invalid sequence with one U+FFFD, so it is only used for valid bytes.
     static func string(_ utf8: UnsafeBufferPointer<UInt8>) -> String {
         var position = 0
-        while position < utf8.count, utf8[position] < 0x80 { position += 1 }
+        while position < utf8.count, utf8[position] < 0x80 {
+            position += 1
+        }
+
         while position < utf8.count {
             let length = sequenceLength(utf8, at: position)
-            if length == 0 { return repaired(utf8, validUpTo: position) }
+            if length == 0 {
+                return repaired(utf8, validUpTo: position)
+            }
             position += length
         }
+
         return String(decoding: utf8, as: UTF8.self)
     }
 
-    static func string(_ utf8: [UInt8]) -> String { utf8.withUnsafeBufferPointer { string($0) } }
+    static func string(_ utf8: [UInt8]) -> String {
+        utf8.withUnsafeBufferPointer { string($0) }
+    }
 
     /// Returns the length of the valid UTF-8 sequence at the position (Unicode table 3-7), or 0 if there is none.
-    @inline(__always) static func sequenceLength(_ utf8: UnsafeBufferPointer<UInt8>, at position: Int) -> Int {
+    @inline(__always) static func sequenceLength(
+        _ utf8: UnsafeBufferPointer<UInt8>,
+        at position: Int
+    ) -> Int {
         let first = utf8[position]
-        if first < 0x80 { return 1 }
+        if first < 0x80 {
+            return 1
+        }
         return multiByteLength(utf8, at: position, first: first)
     }
 
-    private static func multiByteLength(_ utf8: UnsafeBufferPointer<UInt8>, at position: Int, first: UInt8) -> Int {
+    private static func multiByteLength(
+        _ utf8: UnsafeBufferPointer<UInt8>,
+        at position: Int,
+        first: UInt8
+    ) -> Int {
         let length: Int
         var range: ClosedRange<UInt8> = 0x80...0xbf
         switch first {
-        case 0xc2...0xdf: length = 2
-        case 0xe0: (length, range) = (3, 0xa0...0xbf)
-        case 0xed: (length, range) = (3, 0x80...0x9f)
-        case 0xe1...0xef: length = 3
-        case 0xf0: (length, range) = (4, 0x90...0xbf)
-        case 0xf1...0xf3: length = 4
-        case 0xf4: (length, range) = (4, 0x80...0x8f)
-        default: return 0
+        case 0xc2...0xdf:
+            length = 2
+        case 0xe0:
+            length = 3
+            range = 0xa0...0xbf
+        case 0xed:
+            length = 3
+            range = 0x80...0x9f
+        case 0xe1...0xef:
+            length = 3
+        case 0xf0:
+            length = 4
+            range = 0x90...0xbf
+        case 0xf1...0xf3:
+            length = 4
+        case 0xf4:
+            length = 4
+            range = 0x80...0x8f
+        default:
+            return 0
         }
+
         guard position + length <= utf8.count, range.contains(utf8[position + 1]) else { return 0 }
-        for offset in 2..<max(2, length) where utf8[position + offset] & 0xc0 != 0x80 { return 0 }
+
+        for offset in 2..<max(2, length) where utf8[position + offset] & 0xc0 != 0x80 {
+            return 0
+        }
+
         return length
     }
 
@@ -54,8 +88,10 @@ enum GoText {
             } else {
                 bytes.append(contentsOf: utf8[position..<position + length])
             }
+
             position += max(1, length)
         }
+
         return String(decoding: bytes, as: UTF8.self)
     }
 }
@@ -88,10 +124,15 @@ extension [UInt8] {
     /// Returns the scalar that begins at `offset`. Returns `.end` if no byte is there.
     func decodeScalar(at offset: Int) -> DecodedScalar {
         guard offset < count else { return .end }
+
         let first = self[offset]
-        if first < 0x80 { return DecodedScalar(value: UInt32(first), width: 1) }
+        if first < 0x80 {
+            return DecodedScalar(value: UInt32(first), width: 1)
+        }
+
         let width = withUnsafeBufferPointer { GoText.sequenceLength($0, at: offset) }
         guard width > 0 else { return .invalid }
+
         // The first byte begins with as many ones as the sequence has bytes.
         let value = self[offset + 1..<offset + width].reduce(UInt32(first & 0x7f >> UInt8(width))) {
             $0 << 6 | UInt32($1 & 0x3f)
@@ -100,10 +141,14 @@ extension [UInt8] {
     }
 
     /// Appends the scalar as UTF-8. An invalid scalar becomes U+FFFD, as in Go's `utf8.AppendRune`.
-    mutating func appendScalar(_ value: UInt32) { append(contentsOf: String(Unicode.Scalar(value) ?? "\u{fffd}").utf8) }
+    mutating func appendScalar(_ value: UInt32) {
+        append(contentsOf: String(Unicode.Scalar(value) ?? "\u{fffd}").utf8)
+    }
 }
 
 extension String {
     /// Compares bytes. `==` would treat canonically equivalent texts as equal, which Consul doesn't.
-    func hasSameBytes(as other: String) -> Bool { utf8.elementsEqual(other.utf8) }
+    func hasSameBytes(as other: String) -> Bool {
+        utf8.elementsEqual(other.utf8)
+    }
 }

@@ -16,6 +16,7 @@ package enum Gzip {
             file += [rest.isEmpty ? 1 : 0] + count.littleEndianBytes + (~count).littleEndianBytes
             file += block
         } while !rest.isEmpty
+
         file += CRC32.checksum(bytes).littleEndianBytes
         file += UInt32(truncatingIfNeeded: bytes.count).littleEndianBytes
         return file
@@ -24,9 +25,11 @@ package enum Gzip {
     /// Decompresses all members and joins them. Throws Go's errors, and an error if the output would exceed the limit.
     ///
     /// - Parameter watch: can stop the decompression early, or throw to reject the file.
-    static func decompress(_ file: [UInt8], limit: Int, watch: @escaping Inflater.Watcher = { _ in .max })
-        throws(FormatError) -> [UInt8]
-    {
+    static func decompress(
+        _ file: [UInt8],
+        limit: Int,
+        watch: @escaping Inflater.Watcher = { _ in .max }
+    ) throws(FormatError) -> [UInt8] {
         var output: [UInt8] = []
         try decompress(file, limit: limit, watch: watch, into: &output)
         return output
@@ -41,27 +44,48 @@ package enum Gzip {
 
     /// Appends to the output. If it throws, the output is what was decompressed before.
     private static func decompress(
-        _ file: [UInt8], limit: Int, watch: @escaping Inflater.Watcher, into output: inout [UInt8]
+        _ file: [UInt8],
+        limit: Int,
+        watch: @escaping Inflater.Watcher,
+        into output: inout [UInt8]
     ) throws(FormatError) {
         guard !file.isEmpty else { throw FormatError("EOF") }
+
         try file.withUnsafeBufferPointer { (input) throws(FormatError) in
             var offset = 0
             while offset < input.count {
                 offset = try skipHeader(input, from: offset)
                 let start = output.count
-                var inflater = Inflater(input: input, from: offset, appendingTo: output, limit: limit, watch: watch)
+                var inflater = Inflater(
+                    input: input,
+                    from: offset,
+                    appendingTo: output,
+                    limit: limit,
+                    watch: watch
+                )
+
                 output = []
-                do throws(FormatError) { offset = try inflater.run() } catch {
+                do throws(FormatError) {
+                    offset = try inflater.run()
+                } catch {
                     output = inflater.output
                     throw error
                 }
+
                 output = inflater.output
-                if inflater.isStopped { return }
+                if inflater.isStopped {
+                    return
+                }
+
                 guard input.count - offset >= 8 else { throw FormatError("unexpected EOF") }
+
                 let size = UInt32(truncatingIfNeeded: output.count - start)
                 guard number(input, at: offset) == CRC32.checksum(output[start...]),
                     number(input, at: offset + 4) == size
-                else { throw FormatError("gzip: invalid checksum") }
+                else {
+                    throw FormatError("gzip: invalid checksum")
+                }
+
                 offset += 8
             }
         }
@@ -72,26 +96,38 @@ package enum Gzip {
     }
 
     /// Returns the offset of the compressed data.
-    private static func skipHeader(_ input: UnsafeBufferPointer<UInt8>, from start: Int) throws(FormatError) -> Int {
+    private static func skipHeader(
+        _ input: UnsafeBufferPointer<UInt8>,
+        from start: Int
+    ) throws(FormatError) -> Int {
         let unexpectedEnd = FormatError("unexpected EOF")
         guard input.count - start >= 10 else { throw unexpectedEnd }
         guard input[start] == 0x1f, input[start + 1] == 0x8b, input[start + 2] == 8 else {
             throw FormatError("gzip: invalid header")
         }
+
         let flags = input[start + 3]
         var offset = start + 10
         if flags & 4 != 0 {
             guard input.count - offset >= 2 else { throw unexpectedEnd }
             offset += 2 + Int(input[offset]) + Int(input[offset + 1]) << 8
         }
+
         // The name and the comment each end with a zero byte.
         for flag in [8, 16] as [UInt8] where flags & flag != 0 {
-            guard offset < input.count, let end = input[offset...].firstIndex(of: 0) else { throw unexpectedEnd }
+            guard offset < input.count,
+                let end = input[offset...].firstIndex(of: 0)
+            else {
+                throw unexpectedEnd
+            }
+
             // Go reads each into a buffer of 512 bytes.
             guard end - offset < 512 else { throw FormatError("gzip: invalid header") }
             offset = end + 1
         }
+
         guard offset <= input.count else { throw unexpectedEnd }
+
         if flags & 2 != 0 {
             guard input.count - offset >= 2 else { throw unexpectedEnd }
             let sum = UInt16(truncatingIfNeeded: CRC32.checksum(input[start..<offset]))
@@ -100,6 +136,7 @@ package enum Gzip {
             }
             offset += 2
         }
+
         return offset
     }
 }
@@ -127,6 +164,7 @@ struct CRC32: Sendable {
     /// The simple loop is fast in debug builds, too.
     private mutating func add(_ bytes: UnsafeBufferPointer<UInt8>) {
         guard var next = bytes.baseAddress else { return }
+
         var register = register
         Self.table.withUnsafeBufferPointer { table in
             guard let table = table.baseAddress else { return }
@@ -135,6 +173,7 @@ struct CRC32: Sendable {
                 next += 1
             }
         }
+
         self.register = register
     }
 

@@ -16,20 +16,28 @@ enum Hex {
         let digits = Array(text.utf8)
         var bytes: [UInt8] = []
         bytes.reserveCapacity(digits.count / 2)
+
         for index in stride(from: 0, to: digits.count - digits.count % 2, by: 2) {
             bytes.append(try value(digits[index]) << 4 | value(digits[index + 1]))
         }
+
         if digits.count % 2 == 1 {
             _ = try value(digits[digits.count - 1])
             throw FormatError("encoding/hex: odd length hex string")
         }
+
         return bytes
     }
 
-    @inline(__always) static func digit(_ value: UInt8) -> UInt8 { value < 10 ? 0x30 + value : 0x57 + value }
+    @inline(__always) static func digit(_ value: UInt8) -> UInt8 {
+        value < 10 ? 0x30 + value : 0x57 + value
+    }
 
     private static func value(_ digit: UInt8) throws(FormatError) -> UInt8 {
-        if let value = digit.hexDigit { return value }
+        if let value = digit.hexDigit {
+            return value
+        }
+
         // Go's `%#U`: the code point, and the character if it is printable.
         let scalar = Unicode.Scalar(digit)
         let escaped = GoQuote.escaped(scalar, quote: "'")
@@ -41,16 +49,22 @@ enum Hex {
 /// UUIDs as text: `8-4-4-4-12` hexadecimal digits, by the rules of hashicorp/go-uuid.
 enum UUIDText {
     /// Returns true if Consul accepts the text as a UUID. Upper case is allowed; version and variant don't matter.
-    static func isValid(_ text: String) -> Bool { (try? parse(text)) != nil }
+    static func isValid(_ text: String) -> Bool {
+        (try? parse(text)) != nil
+    }
 
     /// Parses a UUID. Returns its sixteen bytes, or throws go-uuid's errors.
     static func parse(_ text: String) throws(FormatError) -> [UInt8] {
         let characters = Array(text.utf8)
         guard characters.count == 36 else { throw FormatError("uuid string is wrong length") }
+
         for index in [8, 13, 18, 23] where characters[index] != UInt8(ascii: "-") {
             throw FormatError("uuid is improperly formatted")
         }
-        let digits = characters.enumerated().filter { ![8, 13, 18, 23].contains($0.offset) }.map(\.element)
+
+        let digits = characters.enumerated()
+            .filter { ![8, 13, 18, 23].contains($0.offset) }
+            .map(\.element)
         return try Hex.decode(GoText.string(digits))
     }
 
@@ -58,7 +72,9 @@ enum UUIDText {
     /// (`variableLengthUUIDStringToBytes`).
     static func prefix(_ text: String) throws(FormatError) -> [UInt8] {
         let length = text.utf8.count
-        guard length <= 36 else { throw FormatError("Invalid UUID length. UUID have 36 characters; got \(length)") }
+        guard length <= 36 else {
+            throw FormatError("Invalid UUID length. UUID have 36 characters; got \(length)")
+        }
         return try bytes(text, "UUID", "invalid")
     }
 
@@ -68,13 +84,24 @@ enum UUIDText {
         return try bytes(text, "Input", "Invalid")
     }
 
-    private static func bytes(_ text: String, _ input: String, _ invalid: String) throws(FormatError) -> [UInt8] {
+    private static func bytes(
+        _ text: String,
+        _ input: String,
+        _ invalid: String
+    ) throws(FormatError) -> [UInt8] {
         var digits = Array(text.utf8)
         digits.removeAll { $0 == UInt8(ascii: "-") }
         let hyphens = text.utf8.count - digits.count
-        guard hyphens <= 4 else { throw FormatError("UUID should have maximum of 4 \"-\"; got \(hyphens)") }
-        guard digits.count % 2 == 0 else { throw FormatError("\(input) (without hyphens) must be even length") }
-        do throws(FormatError) { return try Hex.decode(GoText.string(digits)) } catch {
+        guard hyphens <= 4 else {
+            throw FormatError("UUID should have maximum of 4 \"-\"; got \(hyphens)")
+        }
+        guard digits.count % 2 == 0 else {
+            throw FormatError("\(input) (without hyphens) must be even length")
+        }
+
+        do throws(FormatError) {
+            return try Hex.decode(GoText.string(digits))
+        } catch {
             throw FormatError("\(invalid) UUID: " + error.message)
         }
     }

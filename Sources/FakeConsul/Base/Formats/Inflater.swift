@@ -17,7 +17,10 @@ struct Inflater {
 
     /// Reads the input from `offset` on, and appends to `output`, which can't exceed `limit`.
     init(
-        input: UnsafeBufferPointer<UInt8>, from offset: Int, appendingTo output: [UInt8], limit: Int,
+        input: UnsafeBufferPointer<UInt8>,
+        from offset: Int,
+        appendingTo output: [UInt8],
+        limit: Int,
         watch: @escaping Watcher
     ) {
         self.input = BitReader(input: input, from: offset)
@@ -33,12 +36,20 @@ struct Inflater {
         while !isLast && !isStopped {
             isLast = try input.read(1) == 1
             switch try input.read(2) {
-            case 0: try copyStored()
-            case 1: try decode(HuffmanCode(lengths: Self.fixedLengths), HuffmanCode(lengths: Self.fixedDistances))
-            case 2: try readDynamicBlock()
-            default: throw input.corrupt()
+            case 0:
+                try copyStored()
+            case 1:
+                try decode(
+                    HuffmanCode(lengths: Self.fixedLengths),
+                    HuffmanCode(lengths: Self.fixedDistances)
+                )
+            case 2:
+                try readDynamicBlock()
+            default:
+                throw input.corrupt()
             }
         }
+
         return input.alignedOffset
     }
 
@@ -46,36 +57,52 @@ struct Inflater {
     private static let fixedLengths = [(8, 144), (9, 112), (7, 24), (8, 8)].flatMap { length, count in
         [UInt8](repeating: length, count: count)
     }[...]
+
     /// The fixed distance code has 32 codes of five bits. Two of them are never used.
     private static let fixedDistances = [UInt8](repeating: 5, count: 32)[...]
 
     private mutating func copyStored() throws(FormatError) {
         let header = Array(input.readAlignedBytes(4))
         guard header.count == 4 else { throw BitReader.unexpectedEnd }
+
         let count = Int(header[0]) | Int(header[1]) << 8
         guard count ^ (Int(header[2]) | Int(header[3]) << 8) == 0xffff else { throw input.corrupt() }
+
         try require(count)
         let bytes = input.readAlignedBytes(count)
         output.append(contentsOf: bytes)
         guard bytes.count == count else { throw BitReader.unexpectedEnd }
-        if output.count >= nextLook { try look() }
+
+        if output.count >= nextLook {
+            try look()
+        }
     }
 
     private mutating func look() throws(FormatError) {
-        if let next = try watch(output) { nextLook = max(next, output.count + 1) } else { isStopped = true }
+        if let next = try watch(output) {
+            nextLook = max(next, output.count + 1)
+        } else {
+            isStopped = true
+        }
     }
 
     private func require(_ count: Int) throws(FormatError) {
-        guard count <= limit - output.count else { throw FormatError("decompressed data exceeds \(limit) bytes") }
+        guard count <= limit - output.count else {
+            throw FormatError("decompressed data exceeds \(limit) bytes")
+        }
     }
 
     private mutating func readDynamicBlock() throws(FormatError) {
         let literalCount = try input.read(5) + 257
         let distanceCount = try input.read(5) + 1
         guard literalCount <= 286, distanceCount <= 30 else { throw input.corrupt() }
+
         let lengthCount = try input.read(4) + 4
         var codeLengths = [UInt8](repeating: 0, count: 19)
-        for symbol in Self.lengthOrder.prefix(lengthCount) { codeLengths[symbol] = UInt8(try input.read(3)) }
+        for symbol in Self.lengthOrder.prefix(lengthCount) {
+            codeLengths[symbol] = UInt8(try input.read(3))
+        }
+
         let lengths = try readLengths(literalCount + distanceCount, try decoder(codeLengths[...]))
         try decode(decoder(lengths[..<literalCount]), decoder(lengths[literalCount...]))
     }
@@ -94,18 +121,24 @@ struct Inflater {
                 lengths.append(UInt8(symbol))
                 continue
             }
+
             let times: Int
             var repeated: UInt8 = 0
             switch symbol {
             case 16:
                 guard let last = lengths.last else { throw input.corrupt() }
-                (repeated, times) = (last, 3 + (try input.read(2)))
-            case 17: times = 3 + (try input.read(3))
-            default: times = 11 + (try input.read(7))
+                repeated = last
+                times = 3 + (try input.read(2))
+            case 17:
+                times = 3 + (try input.read(3))
+            default:
+                times = 11 + (try input.read(7))
             }
+
             guard lengths.count + times <= count else { throw input.corrupt() }
             lengths.append(contentsOf: repeatElement(repeated, count: times))
         }
+
         return lengths
     }
 
@@ -113,31 +146,45 @@ struct Inflater {
         while true {
             if output.count >= nextLook {
                 try look()
-                if isStopped { return }
+                if isStopped {
+                    return
+                }
             }
+
             let symbol = try input.symbol(literals)
             if symbol < 256 {
                 try require(1)
                 output.append(UInt8(symbol))
                 continue
             }
-            if symbol == 256 { return }
+
+            if symbol == 256 {
+                return
+            }
+
             guard symbol <= 285 else { throw input.corrupt() }
+
             let length = try readLength(ofCode: symbol)
             let code = try input.symbol(distances)
             guard code < 30 else { throw input.corrupt() }
+
             let extra = max(0, code / 2 - 1)
             let distance = 1 + (code - 2 * extra) << extra + (try input.read(extra))
             guard distance <= output.count - start else { throw input.corrupt() }
+
             try require(length)
-            for _ in 0..<length { output.append(output[output.count - distance]) }
+            for _ in 0..<length {
+                output.append(output[output.count - distance])
+            }
         }
     }
 
     /// Reads the length that a code from 257 to 285 stands for. Except for the smallest, a code has the highest bits of
     /// the length, and the extra bits after it are the rest (§3.2.5).
     private mutating func readLength(ofCode symbol: Int) throws(FormatError) -> Int {
-        if symbol == 285 { return 258 }
+        if symbol == 285 {
+            return 258
+        }
         let code = symbol - 257
         let extra = max(0, code / 4 - 1)
         return 3 + (code - 4 * extra) << extra + (try input.read(extra))
@@ -181,7 +228,9 @@ struct BitReader {
     }
 
     /// Returns Go's error for corrupt input. Its offset counts from the start of the compressed data.
-    func corrupt() -> FormatError { FormatError("flate: corrupt input before offset \(next - count / 8 - start)") }
+    func corrupt() -> FormatError {
+        FormatError("flate: corrupt input before offset \(next - count / 8 - start)")
+    }
 
     static let unexpectedEnd = FormatError("unexpected EOF")
 
@@ -198,8 +247,12 @@ struct BitReader {
 
     /// Reads up to 16 bits as a number.
     mutating func read(_ bits: Int) throws(FormatError) -> Int {
-        if count < bits { refill() }
+        if count < bits {
+            refill()
+        }
+
         guard count >= bits else { throw Self.unexpectedEnd }
+
         let value = Int(truncatingIfNeeded: buffer & (1 << UInt64(bits) - 1))
         drop(bits)
         return value
@@ -211,29 +264,37 @@ struct BitReader {
     }
 
     mutating func symbol(_ huffman: HuffmanCode) throws(FormatError) -> Int {
-        if count < 15 { refill() }
+        if count < 15 {
+            refill()
+        }
+
         var code = 0
         var first = 0
         var index = 0
         for length in 1...15 {
             guard length <= count else { throw Self.unexpectedEnd }
+
             code |= Int(buffer >> UInt64(length - 1) & 1)
             let codes = huffman.counts[length]
             if code - first < codes {
                 drop(length)
                 return huffman.symbols[index + code - first]
             }
+
             index += codes
             first = (first + codes) << 1
             code <<= 1
         }
+
         throw corrupt()
     }
 
     /// Reads whole bytes, starting at the next byte boundary. Returns fewer at the end of the input.
     mutating func readAlignedBytes(_ wanted: Int) -> Slice<UnsafeBufferPointer<UInt8>> {
         let bytes = input[alignedOffset...].prefix(wanted)
-        (buffer, count, next) = (0, 0, bytes.endIndex)
+        buffer = 0
+        count = 0
+        next = bytes.endIndex
         return bytes
     }
 }

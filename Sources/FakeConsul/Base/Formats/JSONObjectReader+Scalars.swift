@@ -3,27 +3,53 @@
 extension JSONObjectReader {
     /// Reads a `string`, or a named string type. If it is empty, the alias is used: Consul's snake-case spelling.
     mutating func string(_ name: String, or alias: String? = nil, type: String = "string") -> String {
-        let text = lastValue(name, type) { if case .string(let text) = $0 { text } else { nil } }
+        let text = lastValue(name, type) {
+            if case .string(let text) = $0 {
+                text
+            } else {
+                nil
+            }
+        }
+
         guard let alias else { return text ?? "" }
+
         let second = string(alias, type: type)
         return text.flatMap { $0.isEmpty ? nil : $0 } ?? second
     }
 
     /// Reads a `bool`. It is true if it is true under either name.
-    mutating func bool(_ name: String, or alias: String? = nil, default fallback: Bool = false, type: String = "bool")
-        -> Bool
-    { optionalBool(name, or: alias, type: type) ?? fallback }
+    mutating func bool(
+        _ name: String,
+        or alias: String? = nil,
+        default fallback: Bool = false,
+        type: String = "bool"
+    ) -> Bool {
+        optionalBool(name, or: alias, type: type) ?? fallback
+    }
 
     /// Reads a `*bool`. Returns nil if it is absent or null.
     mutating func optionalBool(_ name: String, or alias: String? = nil, type: String = "bool") -> Bool? {
-        let flag = lastValue(name, type) { if case .bool(let flag) = $0 { flag } else { nil } }
+        let flag = lastValue(name, type) {
+            if case .bool(let flag) = $0 {
+                flag
+            } else {
+                nil
+            }
+        }
+
         guard let alias else { return flag }
+
         let second = optionalBool(alias, type: type)
         return second == true ? true : flag ?? second
     }
 
     /// Reads an `int`. If it is zero, the alias is used.
-    mutating func int(_ name: String, or alias: String? = nil, default fallback: Int = 0, type: String = "int") -> Int {
+    mutating func int(
+        _ name: String,
+        or alias: String? = nil,
+        default fallback: Int = 0,
+        type: String = "int"
+    ) -> Int {
         let value = integer(name, as: Int.self, type: type)
         guard let alias else { return value ?? fallback }
         let second = integer(alias, as: Int.self, type: type)
@@ -39,7 +65,11 @@ extension JSONObjectReader {
     }
 
     /// Reads an integer; nil if absent or null. Rejects numbers out of range, or with a fraction or exponent.
-    mutating func integer<Number: FixedWidthInteger>(_ name: String, as: Number.Type, type: String) -> Number? {
+    mutating func integer<Number: FixedWidthInteger>(
+        _ name: String,
+        as: Number.Type,
+        type: String
+    ) -> Number? {
         lastNumber(name, type) { Number($0) }
     }
 
@@ -52,12 +82,16 @@ extension JSONObjectReader {
         each(name, type) { object, value, _, position in
             switch value {
             case .string(let text):
-                do throws(FormatError) { return try Base64.standard.decode(text) } catch {
+                do throws(FormatError) {
+                    return try Base64.standard.decode(text)
+                } catch {
                     object.refuse(.message(error.message), field: name, at: position)
                     return []
                 }
-            case .array(let elements): return object.byteArray(elements, name, position)
-            default: return nil
+            case .array(let elements):
+                return object.byteArray(elements, name, position)
+            default:
+                return nil
             }
         }
     }
@@ -66,12 +100,17 @@ extension JSONObjectReader {
     private mutating func byteArray(_ elements: [JSONValue], _ name: String, _ position: Int) -> [UInt8] {
         elements.map { element in
             switch element {
-            case .null: return 0
+            case .null:
+                return 0
             case .number(let text):
-                if let byte = UInt8(text) { return byte }
+                if let byte = UInt8(text) {
+                    return byte
+                }
                 refuse(.mismatch(found: "number \(text)", type: "uint8"), field: name, at: position)
-            default: refuse(.mismatch(element, "uint8"), field: name, at: position)
+            default:
+                refuse(.mismatch(element, "uint8"), field: name, at: position)
             }
+
             return 0
         }
     }
@@ -82,10 +121,18 @@ extension JSONObjectReader {
         let value = interface(name)
         let second = alias.flatMap { interface($0) }
         switch value ?? second {
-        case .string(let text): do { return try GoDuration.parse(text) } catch { refuse(error.message) }
-        case .number(let text): return Double(text).map { .nanoseconds(GoFloat.truncated($0)) }
-        default: break
+        case .string(let text):
+            do {
+                return try GoDuration.parse(text)
+            } catch {
+                refuse(error.message)
+            }
+        case .number(let text):
+            return Double(text).map { .nanoseconds(GoFloat.truncated($0)) }
+        default:
+            break
         }
+
         return nil
     }
 
@@ -95,12 +142,18 @@ extension JSONObjectReader {
             let message: String
             switch value {
             case .string(let text):
-                do throws(FormatError) { return try GoDuration.parse(text) } catch { message = error.message }
-            case .number(let text): return .nanoseconds(GoFloat.truncated(Double(text) ?? 0))
+                do throws(FormatError) {
+                    return try GoDuration.parse(text)
+                } catch {
+                    message = error.message
+                }
+            case .number(let text):
+                return .nanoseconds(GoFloat.truncated(Double(text) ?? 0))
             default:
                 let text = String(decoding: value.json, as: UTF8.self)
                 message = "strconv.ParseFloat: parsing \(GoQuote.quote(text)): invalid syntax"
             }
+
             object.refuse(.message(message), field: name, at: position, rank: .final)
             return .zero
         }
@@ -112,7 +165,12 @@ extension JSONObjectReader {
             guard case .string(let text) = value else {
                 throw .message("Time.UnmarshalJSON: input is not a JSON string")
             }
-            do throws(FormatError) { return try Timestamp.parseRFC3339(text) } catch { throw .message(error.message) }
+
+            do throws(FormatError) {
+                return try Timestamp.parseRFC3339(text)
+            } catch {
+                throw .message(error.message)
+            }
         }
     }
 
@@ -122,14 +180,22 @@ extension JSONObjectReader {
         return members[last].value
     }
 
-    private mutating func lastValue<Value>(_ name: String, _ type: String, _ convert: (JSONValue) -> Value?) -> Value? {
+    private mutating func lastValue<Value>(
+        _ name: String,
+        _ type: String,
+        _ convert: (JSONValue) -> Value?
+    ) -> Value? {
         last(name) { (value) throws(JSONRefusal) in
             guard let converted = convert(value) else { throw .mismatch(value, type) }
             return converted
         }
     }
 
-    private mutating func lastNumber<Value>(_ name: String, _ type: String, _ convert: (String) -> Value?) -> Value? {
+    private mutating func lastNumber<Value>(
+        _ name: String,
+        _ type: String,
+        _ convert: (String) -> Value?
+    ) -> Value? {
         last(name) { (value) throws(JSONRefusal) in
             guard case .number(let text) = value else { throw .mismatch(value, type) }
             guard let number = convert(text) else { throw .mismatch(found: "number \(text)", type: type) }
@@ -139,14 +205,19 @@ extension JSONObjectReader {
 
     /// Returns the last value that the closure accepts. Values that it rejects are reported, null is ignored.
     private mutating func last<Value>(
-        _ name: String, rank: JSONRefusals.Rank = .saved, _ convert: (JSONValue) throws(JSONRefusal) -> Value
+        _ name: String,
+        rank: JSONRefusals.Rank = .saved,
+        _ convert: (JSONValue) throws(JSONRefusal) -> Value
     ) -> Value? {
         var result: Value?
         for position in take(name) where !members[position].value.isNull {
-            do throws(JSONRefusal) { result = try convert(members[position].value) } catch {
+            do throws(JSONRefusal) {
+                result = try convert(members[position].value)
+            } catch {
                 refuse(error, field: name, at: position, rank: rank)
             }
         }
+
         return result
     }
 }

@@ -26,7 +26,12 @@ struct JSONObjectReader {
     var fillsGaps = false
     var refusals = JSONRefusals()
 
-    init(members: [(name: String, value: JSONValue)], shape: JSONStruct, refusesUnknown: Bool, release: ConsulRelease) {
+    init(
+        members: [(name: String, value: JSONValue)],
+        shape: JSONStruct,
+        refusesUnknown: Bool,
+        release: ConsulRelease
+    ) {
         self.release = release
         self.members = members
         self.shape = shape
@@ -38,7 +43,9 @@ struct JSONObjectReader {
 
     /// Decodes a request's body like Consul's `decodeBody`: reads its first JSON value, and rejects unknown fields.
     static func read<Value>(
-        _ body: [UInt8], _ shape: JSONStruct, release: ConsulRelease = .standard,
+        _ body: [UInt8],
+        _ shape: JSONStruct,
+        release: ConsulRelease = .standard,
         _ fields: (inout JSONObjectReader) -> Value
     ) throws(JSONError) -> Value {
         try read(JSONParser.parse(body), shape, refusesUnknown: true, release: release, fields)
@@ -46,54 +53,90 @@ struct JSONObjectReader {
 
     /// Decodes a document. `shape.unknownFields` overrides `refusesUnknown`, unless it is `.inherited`.
     static func read<Value>(
-        _ document: JSONValue, _ shape: JSONStruct, refusesUnknown: Bool, release: ConsulRelease = .standard,
+        _ document: JSONValue,
+        _ shape: JSONStruct,
+        refusesUnknown: Bool,
+        release: ConsulRelease = .standard,
         _ fields: (inout JSONObjectReader) -> Value
     ) throws(JSONError) -> Value {
         var refusals = JSONRefusals()
         let value = decode(document, shape, refusesUnknown, release, &refusals, fields)
-        if let refusal = refusals.first?.refusal { throw JSONError(refusal.message) }
+        if let refusal = refusals.first?.refusal {
+            throw JSONError(refusal.message)
+        }
         return value
     }
 
     /// Decodes a list of objects. `type` is the Go type of the list. Null is an empty list.
     static func readList<Value>(
-        _ document: JSONValue, type: String, of shape: JSONStruct, refusesUnknown: Bool = true,
-        release: ConsulRelease = .standard, _ fields: (inout JSONObjectReader) -> Value
+        _ document: JSONValue,
+        type: String,
+        of shape: JSONStruct,
+        refusesUnknown: Bool = true,
+        release: ConsulRelease = .standard,
+        _ fields: (inout JSONObjectReader) -> Value
     ) throws(JSONError) -> [Value] {
         var refusals = JSONRefusals()
         var values: [Value] = []
         switch document {
-        case .null: break
+        case .null:
+            break
         case .array(let elements):
             values = elements.map { decode($0, shape, refusesUnknown, release, &refusals, fields) }
-        default: refusals.add(.mismatch(document, type), rank: .saved, position: 0)
+        default:
+            refusals.add(.mismatch(document, type), rank: .saved, position: 0)
         }
-        if let refusal = refusals.first?.refusal { throw JSONError(refusal.message) }
+
+        if let refusal = refusals.first?.refusal {
+            throw JSONError(refusal.message)
+        }
+
         return values
     }
 
     /// Decodes one value into a struct. Errors are added to `refusals`, at position 0.
     static func decode<Value>(
-        _ value: JSONValue, _ shape: JSONStruct, _ refusesUnknown: Bool, _ release: ConsulRelease,
-        _ refusals: inout JSONRefusals, _ fields: (inout JSONObjectReader) -> Value
+        _ value: JSONValue,
+        _ shape: JSONStruct,
+        _ refusesUnknown: Bool,
+        _ release: ConsulRelease,
+        _ refusals: inout JSONRefusals,
+        _ fields: (inout JSONObjectReader) -> Value
     ) -> Value {
         var members: [(name: String, value: JSONValue)] = []
         switch value {
-        case .object(let found): members = found
-        case .null: break
+        case .object(let found):
+            members = found
+        case .null:
+            break
         default:
             let type = shape.decodedType(in: release)
-            refusals.add(.mismatch(value, type), rank: shape.hasUnmarshaler ? .final : .saved, position: 0)
+            refusals.add(
+                .mismatch(value, type),
+                rank: shape.hasUnmarshaler ? .final : .saved,
+                position: 0
+            )
         }
+
         let refuses =
             switch shape.unknownFields {
             case .refused: true
             case .ignored: false
             case .inherited: refusesUnknown
             }
-        var reader = JSONObjectReader(members: members, shape: shape, refusesUnknown: refuses, release: release)
+
+        var reader = JSONObjectReader(
+            members: members,
+            shape: shape,
+            refusesUnknown: refuses,
+            release: release
+        )
+
         let result = fields(&reader)
-        if let (refusal, rank) = reader.finish() { refusals.add(refusal, rank: rank, position: 0) }
+        if let (refusal, rank) = reader.finish() {
+            refusals.add(refusal, rank: rank, position: 0)
+        }
+
         return result
     }
 
@@ -109,9 +152,13 @@ struct JSONObjectReader {
 
     // MARK: Members
 
-    func has(_ name: String) -> Bool { members.contains { $0.name.matchesGoField(name) } }
+    func has(_ name: String) -> Bool {
+        members.contains { $0.name.matchesGoField(name) }
+    }
 
-    func hasNull(_ name: String) -> Bool { members.contains { $0.name.matchesGoField(name) && $0.value.isNull } }
+    func hasNull(_ name: String) -> Bool {
+        members.contains { $0.name.matchesGoField(name) && $0.value.isNull }
+    }
 
     /// Returns the positions of all members that Go would store into the field, in order. Marks them as known.
     mutating func take(_ name: String) -> [Int] {
@@ -124,12 +171,23 @@ struct JSONObjectReader {
     }
 
     /// Accepts members that Consul reads but doesn't use, whatever their values.
-    mutating func ignore(_ names: String...) { for name in names { _ = take(name) } }
+    mutating func ignore(_ names: String...) {
+        for name in names {
+            _ = take(name)
+        }
+    }
 
     /// Rejects the struct after all of it is decoded, like Consul's own checks in an `UnmarshalJSON`.
-    mutating func refuse(_ message: String) { refusals.add(.message(message), rank: .late, position: 0) }
+    mutating func refuse(_ message: String) {
+        refusals.add(.message(message), rank: .late, position: 0)
+    }
 
-    mutating func refuse(_ refusal: JSONRefusal, field: String, at position: Int, rank: JSONRefusals.Rank = .saved) {
+    mutating func refuse(
+        _ refusal: JSONRefusal,
+        field: String,
+        at position: Int,
+        rank: JSONRefusals.Rank = .saved
+    ) {
         refusals.add(refusal.within(shape, field, release), rank: rank, position: position)
     }
 }
@@ -138,8 +196,12 @@ extension String {
     /// Returns true if Go's decoder matches this name to the field, which ignores case. Besides A to Z, this concerns
     /// the long s and the Kelvin sign, which fold to `s` and `k`.
     func matchesGoField(_ field: String) -> Bool {
-        if utf8.count == field.utf8.count { return equalsIgnoringASCIICase(field) }
+        if utf8.count == field.utf8.count {
+            return equalsIgnoringASCIICase(field)
+        }
+
         guard utf8.count > field.utf8.count, utf8.contains(where: { $0 >= 0x80 }) else { return false }
+
         let folded = unicodeScalars.map { $0 == "\u{17f}" ? "s" : $0 == "\u{212a}" ? "k" : $0 }
         var text = String.UnicodeScalarView()
         text.append(contentsOf: folded)
@@ -153,8 +215,11 @@ extension JSONObjectReader {
         var result = [String].read(name, type: type, from: &self)
         for alias in aliases {
             let second = strings(alias, type: type)
-            if result?.isEmpty ?? true { result = second ?? result }
+            if result?.isEmpty ?? true {
+                result = second ?? result
+            }
         }
+
         return result
     }
 
@@ -164,7 +229,10 @@ extension JSONObjectReader {
     }
 
     /// Reads a `map[string][]string`, such as HTTP headers. Returns nil if it is absent or null.
-    mutating func stringListMap(_ name: String, type: String = "map[string][]string") -> [String: [String]]? {
+    mutating func stringListMap(
+        _ name: String,
+        type: String = "map[string][]string"
+    ) -> [String: [String]]? {
         entries(name, type) { [String].decode($1, of: name, at: $2, in: &$0) }
     }
 
@@ -180,37 +248,60 @@ extension JSONObjectReader {
 
     /// Reads a struct, or a pointer to one. Returns nil if it is absent or null. Values of a repeated member are
     /// merged, because Go decodes each into the same struct.
-    mutating func `struct`<Value>(_ name: String, _ shape: JSONStruct, _ fields: (inout JSONObjectReader) -> Value)
-        -> Value?
-    {
+    mutating func `struct`<Value>(
+        _ name: String,
+        _ shape: JSONStruct,
+        _ fields: (inout JSONObjectReader) -> Value
+    ) -> Value? {
         var merged: [(name: String, value: JSONValue)]?
         var last = 0
         for position in take(name) {
             switch members[position].value {
-            case .null: merged = nil
+            case .null:
+                merged = nil
             case .object(let found):
-                if merged == nil { merged = found } else { merged?.append(contentsOf: found) }
+                if merged == nil {
+                    merged = found
+                } else {
+                    merged?.append(contentsOf: found)
+                }
                 last = position
-            case let other: _ = decode(other, shape, field: name, at: position, fields)
+            case let other:
+                _ = decode(other, shape, field: name, at: position, fields)
             }
         }
+
         return merged.map { decode(.object($0), shape, field: name, at: last, fields) }
     }
 
     /// Reads a list of structs. Returns nil if it is absent or null.
     mutating func structs<Value>(
-        _ name: String, type: String, of shape: JSONStruct, _ fields: (inout JSONObjectReader) -> Value
-    ) -> [Value]? { elements(name, type) { $0.decode($1, shape, field: name, at: $2, fields) } }
+        _ name: String,
+        type: String,
+        of shape: JSONStruct,
+        _ fields: (inout JSONObjectReader) -> Value
+    ) -> [Value]? {
+        elements(name, type) { $0.decode($1, shape, field: name, at: $2, fields) }
+    }
 
     mutating func decode<Value>(
-        _ value: JSONValue, _ shape: JSONStruct, field: String, at position: Int,
+        _ value: JSONValue,
+        _ shape: JSONStruct,
+        field: String,
+        at position: Int,
         _ fields: (inout JSONObjectReader) -> Value
     ) -> Value {
         var nested = JSONRefusals()
         let result = Self.decode(value, shape, refusesUnknown, release, &nested, fields)
         if let (refusal, rank, _) = nested.first {
-            refuse(shape.hasUnmarshaler ? refusal.withoutStruct : refusal, field: field, at: position, rank: rank)
+            refuse(
+                shape.hasUnmarshaler ? refusal.withoutStruct : refusal,
+                field: field,
+                at: position,
+                rank: rank
+            )
         }
+
         return result
     }
 
@@ -218,7 +309,9 @@ extension JSONObjectReader {
 
     /// Reads a list. `read` gets each element and the position of the whole member.
     mutating func elements<Value>(
-        _ name: String, _ type: String, _ read: (inout JSONObjectReader, JSONValue, _ position: Int) -> Value
+        _ name: String,
+        _ type: String,
+        _ read: (inout JSONObjectReader, JSONValue, _ position: Int) -> Value
     ) -> [Value]? {
         each(name, type) { object, value, _, position in
             guard case .array(let elements) = value else { return nil }
@@ -227,7 +320,9 @@ extension JSONObjectReader {
     }
 
     mutating func entries<Value>(
-        _ name: String, _ type: String, _ read: (inout JSONObjectReader, JSONValue, _ position: Int) -> Value
+        _ name: String,
+        _ type: String,
+        _ read: (inout JSONObjectReader, JSONValue, _ position: Int) -> Value
     ) -> [String: Value]? {
         each(name, type) { object, value, earlier, position in
             guard case .object(let found) = value else { return nil }
@@ -239,7 +334,8 @@ extension JSONObjectReader {
     ///
     /// - Parameter read: returns nil for a value of the wrong type.
     mutating func each<Value>(
-        _ name: String, _ type: String,
+        _ name: String,
+        _ type: String,
         _ read: (inout JSONObjectReader, JSONValue, _ earlier: Value?, _ position: Int) -> Value?
     ) -> Value? {
         var result: Value?
@@ -253,6 +349,7 @@ extension JSONObjectReader {
                 refuse(.mismatch(value, type), field: name, at: position)
             }
         }
+
         return result
     }
 }

@@ -29,9 +29,12 @@ extension JSONParser {
         for offset in 1..<word.utf8CodeUnitCount {
             position += 1
             let wanted = word.utf8Start[offset]
-            if position < input.count, input[position] == wanted { continue }
+            if position < input.count, input[position] == wanted {
+                continue
+            }
             try require("in literal \(word) (expecting '\(Unicode.Scalar(wanted))')") { $0 == wanted }
         }
+
         position += 1
         return value
     }
@@ -42,24 +45,39 @@ extension JSONParser {
             position += 1
             try require("in numeric literal", \.isASCIIDigit)
         }
-        if input[position] == UInt8(ascii: "0") { position += 1 } else { skipDigits() }
+
+        if input[position] == UInt8(ascii: "0") {
+            position += 1
+        } else {
+            skipDigits()
+        }
+
         if position < input.count, input[position] == UInt8(ascii: ".") {
             position += 1
             try require("after decimal point in numeric literal", \.isASCIIDigit)
             skipDigits()
         }
+
         if position < input.count, input[position] | 0x20 == UInt8(ascii: "e") {
             position += 1
-            if position < input.count, input[position] == UInt8(ascii: "+") || input[position] == UInt8(ascii: "-") {
+            if position < input.count,
+                input[position] == UInt8(ascii: "+") || input[position] == UInt8(ascii: "-")
+            {
                 position += 1
             }
+
             try require("in exponent of numeric literal", \.isASCIIDigit)
             skipDigits()
         }
+
         return String(decoding: input[start..<position], as: UTF8.self)
     }
 
-    private mutating func skipDigits() { while position < input.count, input[position].isASCIIDigit { position += 1 } }
+    private mutating func skipDigits() {
+        while position < input.count, input[position].isASCIIDigit {
+            position += 1
+        }
+    }
 
     mutating func string() throws(JSONError) -> String {
         position += 1
@@ -72,6 +90,7 @@ extension JSONParser {
                 position += 1
                 return hasEscape ? Self.unescaped(content) : GoText.string(content)
             }
+
             if byte == UInt8(ascii: "\\") {
                 hasEscape = true
                 try skipEscape()
@@ -81,6 +100,7 @@ extension JSONParser {
                 position += 1
             }
         }
+
         throw endOfInput()
     }
 
@@ -90,6 +110,7 @@ extension JSONParser {
         let isUnicode = input[position] == UInt8(ascii: "u")
         position += 1
         guard isUnicode else { return }
+
         for _ in 0..<4 {
             try require("in \\u hexadecimal character escape") { $0.hexDigit != nil }
             position += 1
@@ -107,6 +128,7 @@ extension JSONParser {
                 index += 1
                 continue
             }
+
             let letter = content[index + 1]
             if letter == UInt8(ascii: "u") {
                 let (scalar, length) = unicodeEscape(content, at: index)
@@ -117,6 +139,7 @@ extension JSONParser {
                 index += 2
             }
         }
+
         return GoText.string(bytes)
     }
 
@@ -131,24 +154,42 @@ extension JSONParser {
         }
     }
 
-    private static func unicodeEscape(_ content: UnsafeBufferPointer<UInt8>, at index: Int) -> (Unicode.Scalar, Int) {
+    private static func unicodeEscape(
+        _ content: UnsafeBufferPointer<UInt8>,
+        at index: Int
+    ) -> (Unicode.Scalar, Int) {
         guard let high = codeUnit(content, at: index) else { return ("\u{fffd}", 2) }
-        if let scalar = Unicode.Scalar(high) { return (scalar, 6) }
-        guard high < 0xdc00, let low = codeUnit(content, at: index + 6), (0xdc00...0xdfff).contains(low),
+
+        if let scalar = Unicode.Scalar(high) {
+            return (scalar, 6)
+        }
+
+        guard high < 0xdc00,
+            let low = codeUnit(content, at: index + 6),
+            (0xdc00...0xdfff).contains(low),
             let scalar = Unicode.Scalar(0x10000 + (high - 0xd800) << 10 + (low - 0xdc00))
-        else { return ("\u{fffd}", 6) }
+        else {
+            return ("\u{fffd}", 6)
+        }
+
         return (scalar, 12)
     }
 
     /// Returns the code unit of the escape `\uXXXX` at the index, or nil if there is none.
     private static func codeUnit(_ content: UnsafeBufferPointer<UInt8>, at index: Int) -> UInt32? {
-        guard index + 6 <= content.count, content[index] == UInt8(ascii: "\\"), content[index + 1] == UInt8(ascii: "u")
-        else { return nil }
+        guard index + 6 <= content.count,
+            content[index] == UInt8(ascii: "\\"),
+            content[index + 1] == UInt8(ascii: "u")
+        else {
+            return nil
+        }
+
         var unit: UInt32 = 0
         for offset in 2..<6 {
             guard let digit = content[index + offset].hexDigit else { return nil }
             unit = unit << 4 | UInt32(digit)
         }
+
         return unit
     }
 }

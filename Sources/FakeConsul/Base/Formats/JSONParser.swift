@@ -40,7 +40,9 @@ struct JSONParser {
         let firstName: Int
     }
 
-    private enum Expectation { case value, valueOrEnd, key, keyOrEnd, colon, separatorOrEnd, nothing }
+    private enum Expectation {
+        case value, valueOrEnd, key, keyOrEnd, colon, separatorOrEnd, nothing
+    }
 
     private mutating func document() throws(JSONError) -> JSONValue {
         var expected = Expectation.value
@@ -49,38 +51,56 @@ struct JSONParser {
             guard position < input.count else { throw endOfInput() }
             expected = try take(input[position], as: expected)
         }
+
         if framing == .whole {
             skipSpace()
-            if position < input.count { throw unexpected(input[position], "after top-level value") }
+            if position < input.count {
+                throw unexpected(input[position], "after top-level value")
+            }
         }
+
         return values[0]
     }
 
     private mutating func take(_ byte: UInt8, as expected: Expectation) throws(JSONError) -> Expectation {
         switch expected {
-        case .value: return try beginValue(byte)
-        case .valueOrEnd: return byte == UInt8(ascii: "]") ? close() : try beginValue(byte)
-        case .key: return try key(byte)
-        case .keyOrEnd: return byte == UInt8(ascii: "}") ? close() : try key(byte)
+        case .value:
+            return try beginValue(byte)
+        case .valueOrEnd:
+            return byte == UInt8(ascii: "]") ? close() : try beginValue(byte)
+        case .key:
+            return try key(byte)
+        case .keyOrEnd:
+            return byte == UInt8(ascii: "}") ? close() : try key(byte)
         case .colon:
             guard byte == UInt8(ascii: ":") else { throw unexpected(byte, "after object key") }
             position += 1
             return .value
-        case .separatorOrEnd: return try separatorOrEnd(byte)
-        case .nothing: return .nothing
+        case .separatorOrEnd:
+            return try separatorOrEnd(byte)
+        case .nothing:
+            return .nothing
         }
     }
 
     private mutating func beginValue(_ byte: UInt8) throws(JSONError) -> Expectation {
         switch byte {
-        case UInt8(ascii: "{"), UInt8(ascii: "["): return try openContainer(byte)
-        case UInt8(ascii: "\""): values.append(.string(try string()))
-        case UInt8(ascii: "-"), UInt8(ascii: "0")...UInt8(ascii: "9"): values.append(.number(try number()))
-        case UInt8(ascii: "t"): values.append(try literal("true", .bool(true)))
-        case UInt8(ascii: "f"): values.append(try literal("false", .bool(false)))
-        case UInt8(ascii: "n"): values.append(try literal("null", .null))
-        default: throw unexpected(byte, "looking for beginning of value")
+        case UInt8(ascii: "{"), UInt8(ascii: "["):
+            return try openContainer(byte)
+        case UInt8(ascii: "\""):
+            values.append(.string(try string()))
+        case UInt8(ascii: "-"), UInt8(ascii: "0")...UInt8(ascii: "9"):
+            values.append(.number(try number()))
+        case UInt8(ascii: "t"):
+            values.append(try literal("true", .bool(true)))
+        case UInt8(ascii: "f"):
+            values.append(try literal("false", .bool(false)))
+        case UInt8(ascii: "n"):
+            values.append(try literal("null", .null))
+        default:
+            throw unexpected(byte, "looking for beginning of value")
         }
+
         return open.isEmpty ? .nothing : .separatorOrEnd
     }
 
@@ -93,7 +113,9 @@ struct JSONParser {
     }
 
     private mutating func key(_ byte: UInt8) throws(JSONError) -> Expectation {
-        guard byte == UInt8(ascii: "\"") else { throw unexpected(byte, "looking for beginning of object key string") }
+        guard byte == UInt8(ascii: "\"") else {
+            throw unexpected(byte, "looking for beginning of object key string")
+        }
         names.append(try string())
         return .colon
     }
@@ -104,8 +126,10 @@ struct JSONParser {
         case UInt8(ascii: ","):
             position += 1
             return isObject ? .key : .value
-        case UInt8(ascii: "}") where isObject, UInt8(ascii: "]") where !isObject: return close()
-        default: throw unexpected(byte, isObject ? "after object key:value pair" : "after array element")
+        case UInt8(ascii: "}") where isObject, UInt8(ascii: "]") where !isObject:
+            return close()
+        default:
+            throw unexpected(byte, isObject ? "after object key:value pair" : "after array element")
         }
     }
 
@@ -119,6 +143,7 @@ struct JSONParser {
                 ? .object(zip(names[container.firstName...], elements).map { (name: $0, value: $1) })
                 : .array(Array(elements))
         }
+
         values.removeSubrange(container.firstValue...)
         names.removeSubrange(container.firstName...)
         values.append(value)

@@ -22,23 +22,32 @@ struct JSONStruct: Sendable {
     let hasUnmarshaler: Bool
     let unknownFields: UnknownFields
 
-    func decodedType(in release: ConsulRelease) -> String { decodedType(release) }
+    func decodedType(in release: ConsulRelease) -> String {
+        decodedType(release)
+    }
 
     /// Describes a struct that Go decodes without custom code.
     static func plain(_ type: String, unknownFields: UnknownFields = .inherited) -> JSONStruct {
         let name =
             type.utf8.lastIndex(of: UInt8(ascii: ".")).map { String(type[type.utf8.index(after: $0)...]) } ?? type
         return JSONStruct(
-            type: type, decodedType: { _ in type }, name: name, hasUnmarshaler: false, unknownFields: unknownFields)
+            type: type,
+            decodedType: { _ in type },
+            name: name,
+            hasUnmarshaler: false,
+            unknownFields: unknownFields
+        )
     }
 
     /// Describes a struct that Consul decodes through an anonymous one. `lib.UnmarshalJSON` rejects unknown fields.
     ///
     /// - Parameter fields: the anonymous struct's own fields, each as `Name type` or `Name type=nameInJSON`. The
     ///   change that brought a field follows as ` @meshPorts`.
-    static func aliased(_ type: String, adding fields: [String] = [], unknownFields: UnknownFields = .refused)
-        -> JSONStruct
-    {
+    static func aliased(
+        _ type: String,
+        adding fields: [String] = [],
+        unknownFields: UnknownFields = .refused
+    ) -> JSONStruct {
         let decodedType = { @Sendable (release: ConsulRelease) -> String in
             let listed = fields.map { field -> String in
                 let since = field.split(separator: " ").last.flatMap(Change.init(marked:))
@@ -46,10 +55,17 @@ struct JSONStruct: Sendable {
                 let parts = field.dropLast(since.map { " @\($0)".count } ?? 0).split(separator: "=")
                 return parts.count == 1 ? "\(parts[0]); " : "\(parts[0]) \(GoQuote.quote("json:\"\(parts[1])\"")); "
             }
+
             return fields.isEmpty ? type : "struct { \(listed.joined())*\(type.prefix { $0 != "." }).Alias }"
         }
+
         return JSONStruct(
-            type: type, decodedType: decodedType, name: "", hasUnmarshaler: true, unknownFields: unknownFields)
+            type: type,
+            decodedType: decodedType,
+            name: "",
+            hasUnmarshaler: true,
+            unknownFields: unknownFields
+        )
     }
 }
 
@@ -62,8 +78,10 @@ enum JSONRefusal: Error {
 
     var message: String {
         switch self {
-        case .message(let text): text
-        case .mismatch(let found, let type, nil, []): "json: cannot unmarshal \(found) into Go value of type \(type)"
+        case .message(let text):
+            text
+        case .mismatch(let found, let type, nil, []):
+            "json: cannot unmarshal \(found) into Go value of type \(type)"
         case .mismatch(let found, let type, let name, let path):
             "json: cannot unmarshal \(found) into Go struct field "
                 + "\(name ?? "").\(path.joined(separator: ".")) of type \(type)"
@@ -76,10 +94,17 @@ enum JSONRefusal: Error {
     /// embedded struct that has the field: all but the spellings in snake case are in `Alias`.
     func within(_ shape: JSONStruct, _ field: String, _ release: ConsulRelease) -> JSONRefusal {
         guard case .mismatch(let found, let type, let name, var path) = self else { return self }
+
         let isNew = release.has(.aliasInErrors)
-        if name == nil && !isNew { path = [] }
+        if name == nil && !isNew {
+            path = []
+        }
+
         path.insert(field, at: 0)
-        if isNew && shape.hasUnmarshaler && field.first?.isUppercase ?? false { path.insert("Alias", at: 0) }
+        if isNew && shape.hasUnmarshaler && field.first?.isUppercase ?? false {
+            path.insert("Alias", at: 0)
+        }
+
         return .mismatch(found: found, type: type, structName: name ?? shape.name, path: path)
     }
 
@@ -110,7 +135,9 @@ struct JSONRefusals: Sendable {
 
     /// Keeps the error if it precedes the current one: by rank, then by position in the document.
     mutating func add(_ refusal: JSONRefusal, rank: Rank, position: Int) {
-        if let first, (first.rank, first.position) <= (rank, position) { return }
+        if let first, (first.rank, first.position) <= (rank, position) {
+            return
+        }
         first = (refusal, rank, position)
     }
 }
@@ -127,5 +154,11 @@ extension JSONValue {
         }
     }
 
-    var isNull: Bool { if case .null = self { true } else { false } }
+    var isNull: Bool {
+        if case .null = self {
+            true
+        } else {
+            false
+        }
+    }
 }

@@ -38,20 +38,28 @@ extension JSONValue: Equatable {
     /// Compares documents exactly: members in order, and numbers as written.
     package static func == (a: JSONValue, b: JSONValue) -> Bool {
         switch (a, b) {
-        case (.null, .null): true
-        case (.bool(let a), .bool(let b)): a == b
-        case (.number(let a), .number(let b)): a == b
-        case (.string(let a), .string(let b)): a.utf8.elementsEqual(b.utf8)
-        case (.array(let a), .array(let b)): a == b
+        case (.null, .null):
+            true
+        case (.bool(let a), .bool(let b)):
+            a == b
+        case (.number(let a), .number(let b)):
+            a == b
+        case (.string(let a), .string(let b)):
+            a.utf8.elementsEqual(b.utf8)
+        case (.array(let a), .array(let b)):
+            a == b
         case (.object(let a), .object(let b)):
             a.count == b.count
                 && zip(a, b).allSatisfy { $0.name.utf8.elementsEqual($1.name.utf8) && $0.value == $1.value }
-        default: false
+        default:
+            false
         }
     }
 
     /// Parses a whole document. Returns nil if it is invalid.
-    package static func reading(_ bytes: [UInt8]) -> JSONValue? { try? JSONParser.parse(bytes, .whole) }
+    package static func reading(_ bytes: [UInt8]) -> JSONValue? {
+        try? JSONParser.parse(bytes, .whole)
+    }
 
     /// Parses a document.
     ///
@@ -69,17 +77,31 @@ extension JSONValue: Equatable {
 
     /// The members of an object; empty for other values.
     package var members: [(name: String, value: JSONValue)] {
-        if case .object(let members) = self { members } else { [] }
+        if case .object(let members) = self {
+            members
+        } else {
+            []
+        }
     }
 
     /// Returns a member as text; empty if there is none.
-    package func text(_ name: String) -> String { self[name]?.text ?? "" }
+    package func text(_ name: String) -> String {
+        self[name]?.text ?? ""
+    }
 
     /// Returns the elements of a member; empty if it is not a list.
-    package func list(_ name: String) -> [JSONValue] { self[name]?.elements ?? [] }
+    package func list(_ name: String) -> [JSONValue] {
+        self[name]?.elements ?? []
+    }
 
     /// The elements of a list; empty for other values.
-    package var elements: [JSONValue] { if case .array(let elements) = self { elements } else { [] } }
+    package var elements: [JSONValue] {
+        if case .array(let elements) = self {
+            elements
+        } else {
+            []
+        }
+    }
 
     /// The text of a string, number or Boolean; empty for other values.
     package var text: String {
@@ -94,31 +116,59 @@ extension JSONValue: Equatable {
 /// The members of a JSON object as a literal: `["Version": 1, "Tags": tags]`. They keep their order.
 typealias JSONMembers = KeyValuePairs<String, any JSONConvertible>
 
-protocol JSONConvertible { var document: JSONValue { get } }
+protocol JSONConvertible {
+    var document: JSONValue { get }
+}
 
-extension JSONConvertible where Self: BinaryInteger { var document: JSONValue { .number(String(self)) } }
+extension JSONConvertible where Self: BinaryInteger {
+    var document: JSONValue { .number(String(self)) }
+}
+
 extension Int: JSONConvertible, JSONWritable {}
 extension Int64: JSONConvertible, JSONWritable {}
 extension UInt: JSONConvertible, JSONWritable {}
 extension UInt16: JSONConvertible, JSONWritable {}
 extension UInt64: JSONConvertible, JSONWritable {}
 
-extension Bool: JSONConvertible { var document: JSONValue { .bool(self) } }
-extension Double: JSONConvertible { var document: JSONValue { .number(GoFloat.json(self)) } }
-extension Duration: JSONConvertible { var document: JSONValue { .string(GoDuration.format(self)) } }
-extension Instant: JSONConvertible { var document: JSONValue { .string(Timestamp.rfc3339(nanoseconds: nanoseconds)) } }
-extension JSONValue: JSONConvertible { var document: JSONValue { self } }
-extension String: JSONConvertible { var document: JSONValue { .string(self) } }
+extension Bool: JSONConvertible {
+    var document: JSONValue { .bool(self) }
+}
+
+extension Double: JSONConvertible {
+    var document: JSONValue { .number(GoFloat.json(self)) }
+}
+
+extension Duration: JSONConvertible {
+    var document: JSONValue { .string(GoDuration.format(self)) }
+}
+
+extension Instant: JSONConvertible {
+    var document: JSONValue { .string(Timestamp.rfc3339(nanoseconds: nanoseconds)) }
+}
+
+extension JSONValue: JSONConvertible {
+    var document: JSONValue { self }
+}
+
+extension String: JSONConvertible {
+    var document: JSONValue { .string(self) }
+}
 
 extension Optional: JSONConvertible where Wrapped: JSONConvertible {
     var document: JSONValue { self?.document ?? .null }
 }
 
-extension Array: JSONConvertible where Element: JSONConvertible { var document: JSONValue { .array(map(\.document)) } }
+extension Array: JSONConvertible where Element: JSONConvertible {
+    var document: JSONValue { .array(map(\.document)) }
+}
 
 extension Dictionary: JSONConvertible where Key == String, Value: JSONConvertible {
     var document: JSONValue {
-        .object(sorted { $0.key.precedesInBytes($1.key) }.map { (name: $0.key, value: $0.value.document) })
+        .object(
+            sorted { $0.key.precedesInBytes($1.key) }.map {
+                (name: $0.key, value: $0.value.document)
+            }
+        )
     }
 }
 
@@ -126,7 +176,11 @@ extension KeyValuePairs: JSONConvertible, JSONWritable where Key == String, Valu
     var document: JSONValue { .object(map { (name: $0.key, value: $0.value.document) }) }
 }
 
-extension JSONWritable where Self: JSONConvertible { func write(to json: inout JSONWriter) { json.document(document) } }
+extension JSONWritable where Self: JSONConvertible {
+    func write(to json: inout JSONWriter) {
+        json.document(document)
+    }
+}
 
 extension JSONValue {
     /// Returns one object with the members of several literals.
@@ -137,11 +191,15 @@ extension JSONValue {
 
 extension ConsulRelease {
     /// Returns the members if the release has the change, or else none.
-    func with(_ change: Change, _ members: JSONMembers) -> JSONMembers { has(change) ? members : [:] }
+    func with(_ change: Change, _ members: JSONMembers) -> JSONMembers {
+        has(change) ? members : [:]
+    }
 }
 
 extension JSONWriter {
-    mutating func members(_ members: JSONMembers) { members.write(to: &self) }
+    mutating func members(_ members: JSONMembers) {
+        members.write(to: &self)
+    }
 
     /// Adds members to the object that is being written.
     mutating func append(_ members: JSONMembers) {
@@ -152,7 +210,9 @@ extension JSONWriter {
     }
 
     /// Writes an array of values of several types.
-    mutating func list(_ values: any JSONConvertible...) { document(.array(values.map(\.document))) }
+    mutating func list(_ values: any JSONConvertible...) {
+        document(.array(values.map(\.document)))
+    }
 }
 
 /// Settings that Consul passes on without interpreting them.
@@ -167,14 +227,17 @@ enum FreeForm {
 
     private static func membersUnsliced(_ value: JSONValue) -> JSONValue {
         switch value {
-        case .array(let elements): return .array(elements.map(membersUnsliced))
+        case .array(let elements):
+            return .array(elements.map(membersUnsliced))
         case .object(let members):
             return .object(
                 members.map { name, value in
                     let isSingleton = value.elements.count == 1
                     return (name, membersUnsliced(isSingleton ? value.elements[0] : value))
-                })
-        default: return value
+                }
+            )
+        default:
+            return value
         }
     }
 }

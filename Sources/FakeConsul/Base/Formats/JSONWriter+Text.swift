@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: MIT
 
 extension JSONWriter {
-    @inline(__always) mutating func append(_ text: StaticString) { bytes.append(text) }
+    @inline(__always) mutating func append(_ text: StaticString) {
+        bytes.append(text)
+    }
 
     mutating func append(contentsOf text: String) {
         var text = text
@@ -18,10 +20,13 @@ extension JSONWriter {
         var start = 0
         while true {
             let end = Self.endOfPlain(utf8, from: start)
-            if end > start { bytes.append(contentsOf: UnsafeBufferPointer(rebasing: utf8[start..<end])) }
+            if end > start {
+                bytes.append(contentsOf: UnsafeBufferPointer(rebasing: utf8[start..<end]))
+            }
             guard end < utf8.count else { break }
             start = end + appendEscaped(utf8, at: end)
         }
+
         bytes.append(UInt8(ascii: "\""))
     }
 
@@ -30,11 +35,17 @@ extension JSONWriter {
         var position = start
         while position + 8 <= utf8.count {
             let word = UnsafeRawPointer(utf8.baseAddress.unsafelyUnwrapped).loadUnaligned(
-                fromByteOffset: position, as: UInt64.self)
+                fromByteOffset: position,
+                as: UInt64.self
+            )
             guard needsNoEscape(word) else { break }
             position += 8
         }
-        while position < utf8.count, isPlain(utf8[position]) { position += 1 }
+
+        while position < utf8.count, isPlain(utf8[position]) {
+            position += 1
+        }
+
         return position
     }
 
@@ -53,6 +64,7 @@ extension JSONWriter {
         let beyondASCIIOrControl = word | (word &- ones &* 0x20)
         let quote = (word ^ ones &* 0x22) &- ones
         let ampersand = (word ^ ones &* 0x26) &- ones
+
         // '<' and '>' differ in one bit.
         let angle = ((word | ones &* 0x02) ^ ones &* 0x3e) &- ones
         let backslash = (word ^ ones &* 0x5c) &- ones
@@ -66,33 +78,44 @@ extension JSONWriter {
             appendEscape(byte)
             return 1
         }
+
         let length = GoText.sequenceLength(utf8, at: position)
         if length == 0 {
             append("\\ufffd")
             return 1
         }
+
         if byte == 0xe2, utf8[position + 1] == 0x80, utf8[position + 2] & 0xfe == 0xa8 {
             append(utf8[position + 2] == 0xa8 ? "\\u2028" : "\\u2029")
         } else {
             bytes.append(contentsOf: UnsafeBufferPointer(rebasing: utf8[position..<position + length]))
         }
+
         return length
     }
 
     private mutating func appendEscape(_ byte: UInt8) {
         switch byte {
-        case 0x22: append("\\\"")
-        case 0x5c: append("\\\\")
-        case 0x08: append("\\b")
-        case 0x0c: append("\\f")
-        case 0x0a: append("\\n")
-        case 0x0d: append("\\r")
-        case 0x09: append("\\t")
+        case 0x22:
+            append("\\\"")
+        case 0x5c:
+            append("\\\\")
+        case 0x08:
+            append("\\b")
+        case 0x0c:
+            append("\\f")
+        case 0x0a:
+            append("\\n")
+        case 0x0d:
+            append("\\r")
+        case 0x09:
+            append("\\t")
         case 0x3c, 0x3e, 0x26, ..<0x20:
             append("\\u00")
             bytes.append(Hex.digit(byte >> 4))
             bytes.append(Hex.digit(byte & 15))
-        default: bytes.append(byte)
+        default:
+            bytes.append(byte)
         }
     }
 }

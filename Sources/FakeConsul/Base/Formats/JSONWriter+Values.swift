@@ -5,12 +5,22 @@ extension JSONWriter {
     /// several with the same name wins, and numbers are `float64`.
     mutating func value(_ value: JSONValue) {
         switch value {
-        case .null: null()
-        case .bool(let value): bool(value)
-        case .number(let text): number(text)
-        case .string(let text): string(text)
-        case .array(let elements): array { json in for element in elements { json.value(element) } }
-        case .object(let members): members.isEmpty ? object { _ in } : sortedObject(members)
+        case .null:
+            null()
+        case .bool(let value):
+            bool(value)
+        case .number(let text):
+            number(text)
+        case .string(let text):
+            string(text)
+        case .array(let elements):
+            array { json in
+                for element in elements {
+                    json.value(element)
+                }
+            }
+        case .object(let members):
+            members.isEmpty ? object { _ in } : sortedObject(members)
         }
     }
 
@@ -20,7 +30,12 @@ extension JSONWriter {
         case .number(let text):
             beginValue()
             append(contentsOf: text)
-        case .array(let elements): array { json in for element in elements { json.document(element) } }
+        case .array(let elements):
+            array { json in
+                for element in elements {
+                    json.document(element)
+                }
+            }
         case .object(let members):
             object { json in
                 for (name, value) in members {
@@ -28,24 +43,35 @@ extension JSONWriter {
                     json.document(value)
                 }
             }
-        case .null, .bool, .string: self.value(value)
+        case .null, .bool, .string:
+            self.value(value)
         }
     }
 
     private mutating func number(_ text: String) {
         // Most numbers are small integers, which Go writes unchanged.
-        if text.utf8.count < 16, let integer = Int64(text), integer != 0 { return int(integer) }
+        if text.utf8.count < 16, let integer = Int64(text), integer != 0 {
+            return int(integer)
+        }
         double(Double(text) ?? .infinity)
     }
 
     private mutating func sortedObject(_ members: [(name: String, value: JSONValue)]) {
         let sorted = members.enumerated().sorted { a, b in
-            if a.element.name.precedesInBytes(b.element.name) { return true }
+            if a.element.name.precedesInBytes(b.element.name) {
+                return true
+            }
             return !b.element.name.precedesInBytes(a.element.name) && a.offset < b.offset
         }
+
         object { json in
             for (index, (_, member)) in sorted.enumerated() {
-                if index + 1 < sorted.count, !member.name.precedesInBytes(sorted[index + 1].element.name) { continue }
+                if index + 1 < sorted.count,
+                    !member.name.precedesInBytes(sorted[index + 1].element.name)
+                {
+                    continue
+                }
+
                 json.key(member.name)
                 json.value(member.value)
             }
@@ -55,25 +81,65 @@ extension JSONWriter {
 
 extension String {
     /// Compares strings by their bytes, like Go's `<`.
-    func precedesInBytes(_ other: String) -> Bool { utf8.lexicographicallyPrecedes(other.utf8) }
+    func precedesInBytes(_ other: String) -> Bool {
+        utf8.lexicographicallyPrecedes(other.utf8)
+    }
 }
 
-extension String: JSONWritable { func write(to json: inout JSONWriter) { json.string(self) } }
-extension Bool: JSONWritable { func write(to json: inout JSONWriter) { json.bool(self) } }
-extension Double: JSONWritable { func write(to json: inout JSONWriter) { json.double(self) } }
-extension Duration: JSONWritable { func write(to json: inout JSONWriter) { json.string(GoDuration.format(self)) } }
-extension JSONValue: JSONWritable { func write(to json: inout JSONWriter) { json.value(self) } }
+extension String: JSONWritable {
+    func write(to json: inout JSONWriter) {
+        json.string(self)
+    }
+}
+
+extension Bool: JSONWritable {
+    func write(to json: inout JSONWriter) {
+        json.bool(self)
+    }
+}
+
+extension Double: JSONWritable {
+    func write(to json: inout JSONWriter) {
+        json.double(self)
+    }
+}
+
+extension Duration: JSONWritable {
+    func write(to json: inout JSONWriter) {
+        json.string(GoDuration.format(self))
+    }
+}
+
+extension JSONValue: JSONWritable {
+    func write(to json: inout JSONWriter) {
+        json.value(self)
+    }
+}
 
 extension JSONWritable where Self: BinaryInteger & JSONConvertible {
-    func write(to json: inout JSONWriter) { json.int(self) }
+    func write(to json: inout JSONWriter) {
+        json.int(self)
+    }
 }
 
 extension Optional: JSONWritable where Wrapped: JSONWritable {
-    func write(to json: inout JSONWriter) { if let self { self.write(to: &json) } else { json.null() } }
+    func write(to json: inout JSONWriter) {
+        if let self {
+            self.write(to: &json)
+        } else {
+            json.null()
+        }
+    }
 }
 
 extension Array: JSONWritable where Element: JSONWritable {
-    func write(to json: inout JSONWriter) { json.array { json in for element in self { element.write(to: &json) } } }
+    func write(to json: inout JSONWriter) {
+        json.array { json in
+            for element in self {
+                element.write(to: &json)
+            }
+        }
+    }
 }
 
 extension JSONWriter {

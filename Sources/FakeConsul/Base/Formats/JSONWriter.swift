@@ -15,13 +15,17 @@ package struct JSONWriter {
 
     /// Consul indents its answers by four spaces, and the output of some commands by a tab or two spaces.
     init(
-        pretty: Bool = false, indentation: StaticString = "    ", reserving capacity: Int = 0,
+        pretty: Bool = false,
+        indentation: StaticString = "    ",
+        reserving capacity: Int = 0,
         _ release: ConsulRelease = .standard
     ) {
         self.pretty = pretty
         self.release = release
         self.indentation = indentation
-        if capacity > 0 { bytes.reserveCapacity(capacity) }
+        if capacity > 0 {
+            bytes.reserveCapacity(capacity)
+        }
     }
 
     /// Returns what `write` writes, as a value.
@@ -59,9 +63,13 @@ package struct JSONWriter {
         endKey()
     }
 
-    mutating func null() { literal("null") }
+    mutating func null() {
+        literal("null")
+    }
 
-    mutating func bool(_ value: Bool) { literal(value ? "true" : "false") }
+    mutating func bool(_ value: Bool) {
+        literal(value ? "true" : "false")
+    }
 
     mutating func string(_ value: String) {
         beginValue()
@@ -104,24 +112,39 @@ package struct JSONWriter {
         bytes.append(contentsOf: json)
     }
 
-    mutating func newline() { bytes.append(UInt8(ascii: "\n")) }
+    mutating func newline() {
+        bytes.append(UInt8(ascii: "\n"))
+    }
 
     private mutating func literal(_ text: StaticString) {
         beginValue()
         append(text)
     }
 
-    mutating func beginValue() { if afterKey { afterKey = false } else if depth > 0 { separate() } }
+    mutating func beginValue() {
+        if afterKey {
+            afterKey = false
+        } else if depth > 0 {
+            separate()
+        }
+    }
 
     private mutating func separate() {
-        if !isFirst { bytes.append(UInt8(ascii: ",")) }
+        if !isFirst {
+            bytes.append(UInt8(ascii: ","))
+        }
+
         isFirst = false
-        if pretty { indent() }
+        if pretty {
+            indent()
+        }
     }
 
     private mutating func endKey() {
         bytes.append(UInt8(ascii: ":"))
-        if pretty { bytes.append(UInt8(ascii: " ")) }
+        if pretty {
+            bytes.append(UInt8(ascii: " "))
+        }
         afterKey = true
     }
 
@@ -134,16 +157,22 @@ package struct JSONWriter {
 
     private mutating func close(_ bracket: UInt8) {
         depth -= 1
-        if pretty && !isFirst { indent() }
+        if pretty && !isFirst {
+            indent()
+        }
         bytes.append(bracket)
         isFirst = false
     }
 
     private mutating func indent() {
         bytes.append(UInt8(ascii: "\n"))
-        for _ in 0..<depth { append(indentation) }
+        for _ in 0..<depth {
+            append(indentation)
+        }
     }
 }
 
 /// A type that writes itself as JSON, in Consul's field order.
-protocol JSONWritable { func write(to json: inout JSONWriter) }
+protocol JSONWritable {
+    func write(to json: inout JSONWriter)
+}

@@ -21,18 +21,24 @@ enum LogFrames {
     /// Passes the records of a file to `take`, from an offset on.
     ///
     /// - Returns: the end of the last record. The caller cuts off what follows.
-    static func read(_ file: [UInt8], from start: Int, _ take: ([UInt8], _ at: Int) throws(FormatError) -> Void)
-        throws(FormatError) -> Int
-    {
+    static func read(
+        _ file: [UInt8],
+        from start: Int,
+        _ take: ([UInt8], _ at: Int) throws(FormatError) -> Void
+    ) throws(FormatError) -> Int {
         var position = start
         while position < file.count {
             guard let record = record(of: file, at: position) else {
-                if hasLaterRecord(file, after: position) { throw FormatError("no valid record at byte \(position)") }
+                if hasLaterRecord(file, after: position) {
+                    throw FormatError("no valid record at byte \(position)")
+                }
                 return position
             }
+
             try take(Array(record), position)
             position = record.endIndex
         }
+
         return position
     }
 
@@ -58,10 +64,14 @@ enum LogFrames {
         while candidate + headLength <= file.count {
             if isMark(file, at: candidate), let claim = span(of: file, at: candidate) {
                 budget -= claim.count
-                if budget < 0 || record(of: file, at: candidate) != nil { return true }
+                if budget < 0 || record(of: file, at: candidate) != nil {
+                    return true
+                }
             }
+
             candidate += 1
         }
+
         return false
     }
 

@@ -33,16 +33,21 @@ struct LooseObjectReader {
 
     /// Decodes a document. Also returns the paths of unused members. Throws mapstructure's list of errors.
     static func read<Value>(
-        _ document: JSONValue, options: Options = Options(), _ fields: (inout LooseObjectReader) -> Value
+        _ document: JSONValue,
+        options: Options = Options(),
+        _ fields: (inout LooseObjectReader) -> Value
     ) throws(FormatError) -> (value: Value, unused: [String]) {
         var members: [(name: String, value: JSONValue)] = []
         switch document {
-        case .object(let found): members = found
-        case .null: break
+        case .object(let found):
+            members = found
+        case .null:
+            break
         default:
             let kind = GoValueText(readsIntegers: options.readsIntegers).kind(document)
             throw FormatError("'' expected a map, got '\(kind)'")
         }
+
         var reader = LooseObjectReader(members: members, path: "", options: options)
         let value = fields(&reader)
         reader.finish()
@@ -60,10 +65,14 @@ struct LooseObjectReader {
     }
 
     mutating func finish() {
-        for index in members.indices where !isKnown[index] { unused.append(join(members[index].name)) }
+        for index in members.indices where !isKnown[index] {
+            unused.append(join(members[index].name))
+        }
     }
 
-    private func join(_ name: String) -> String { path.isEmpty ? name : "\(path).\(name)" }
+    private func join(_ name: String) -> String {
+        path.isEmpty ? name : "\(path).\(name)"
+    }
 
     /// Returns the member for a field: by its exact name, in another case, or by an alias. Null counts as absent.
     mutating func take(_ name: String, _ aliases: [String]) -> JSONValue? {
@@ -73,7 +82,9 @@ struct LooseObjectReader {
             markKnown(second)
             found = found ?? second
         }
+
         guard let found else { return nil }
+
         markKnown(found)
         return members[found].value.isNull ? nil : members[found].value
     }
@@ -84,10 +95,16 @@ struct LooseObjectReader {
 
     /// Marks all members with the same spelling, because they are one key to Go.
     private mutating func markKnown(_ position: Int) {
-        for index in members.indices where members[index].name == members[position].name { isKnown[index] = true }
+        for index in members.indices where members[index].name == members[position].name {
+            isKnown[index] = true
+        }
     }
 
-    mutating func ignore(_ names: String...) { for name in names { _ = take(name, []) } }
+    mutating func ignore(_ names: String...) {
+        for name in names {
+            _ = take(name, [])
+        }
+    }
 
     /// Adds an error. Since 1.21.5, Consul's decoder begins each with the path, and leaves out the value.
     mutating func refuse(_ place: Place, _ message: String, later: String) {
@@ -116,26 +133,35 @@ struct LooseObjectReader {
     }
 
     mutating func elements(_ place: Place) -> [Place]? {
-        let (value, path) = (place.value, place.path)
+        let value = place.value
+        let path = place.path
         if case .array(let elements) = value {
             return elements.enumerated().map { Place(value: $1, path: "\(path)[\($0)]") }
         }
+
         guard options.isWeak else {
             let kind = GoValueText(readsIntegers: options.readsIntegers).kind(value)
             let words = "source data must be an array or slice, got \(kind)"
             refuse(place, "'\(path)': \(words)", later: words)
             return nil
         }
-        if case .object(let members) = value, members.isEmpty { return [] }
+
+        if case .object(let members) = value, members.isEmpty {
+            return []
+        }
+
         return [Place(value: value, path: "\(path)[0]")]
     }
 
     /// Reads a field that is a map. If the input may be weak, or the field may be repeated, a list of maps is joined
     /// into one.
-    mutating func entries(_ name: String, _ aliases: [String] = [], canRepeat: Bool = false) -> [(
-        name: String, place: Place
-    )]? {
+    mutating func entries(
+        _ name: String,
+        _ aliases: [String] = [],
+        canRepeat: Bool = false
+    ) -> [(name: String, place: Place)]? {
         guard let place = single(name, aliases) else { return nil }
+
         switch place.value {
         case .object(let members):
             return members.map { ($0.name, Place(value: $0.value, path: "\(place.path)[\($0.name)]")) }
@@ -145,7 +171,10 @@ struct LooseObjectReader {
                     refuseKind(Place(value: element, path: "\(place.path)[\(index)]"))
                     return []
                 }
-                return members.map { ($0.name, Place(value: $0.value, path: "\(place.path)[\(index)][\($0.name)]")) }
+
+                return members.map {
+                    ($0.name, Place(value: $0.value, path: "\(place.path)[\(index)][\($0.name)]"))
+                }
             }
         default:
             refuseKind(place)
@@ -156,8 +185,10 @@ struct LooseObjectReader {
     mutating func refuseKind(_ place: Place) {
         let kind = GoValueText(readsIntegers: options.readsIntegers).kind(place.value)
         refuse(
-            place, "'\(place.path)' expected a map, got '\(kind)'",
-            later: "expected a map or struct, got \(GoQuote.quote(kind))")
+            place,
+            "'\(place.path)' expected a map, got '\(kind)'",
+            later: "expected a map or struct, got \(GoQuote.quote(kind))"
+        )
     }
 
     /// Returns the members of an object. Other values are errors.
@@ -175,8 +206,12 @@ struct LooseObjectReader {
         let value = fields(&nested)
         nested.finish()
         errors += nested.errors
+
         // mapstructure doesn't report the unused keys of an object that has errors.
-        if nested.errors.isEmpty { unused += nested.unused }
+        if nested.errors.isEmpty {
+            unused += nested.unused
+        }
+
         return value
     }
 }
@@ -187,15 +222,21 @@ extension LooseObjectReader {
         single(name, aliases).flatMap { string($0, type) } ?? ""
     }
 
-    mutating func bool(_ name: String) -> Bool { single(name).flatMap { bool($0) } ?? false }
+    mutating func bool(_ name: String) -> Bool {
+        single(name).flatMap { bool($0) } ?? false
+    }
 
-    mutating func int(_ name: String, type: String = "int") -> Int { optionalInt(name, type: type) ?? 0 }
+    mutating func int(_ name: String, type: String = "int") -> Int {
+        optionalInt(name, type: type) ?? 0
+    }
 
     mutating func optionalInt(_ name: String, type: String = "int") -> Int? {
         single(name).flatMap { integer($0, type) }.map { Int($0) }
     }
 
-    mutating func uint64(_ name: String) -> UInt64 { single(name).flatMap { unsigned($0, "uint64") } ?? 0 }
+    mutating func uint64(_ name: String) -> UInt64 {
+        single(name).flatMap { unsigned($0, "uint64") } ?? 0
+    }
 
     mutating func double(_ name: String, type: String = "float64") -> Double {
         single(name).flatMap { double($0, type) } ?? 0
@@ -216,16 +257,22 @@ extension LooseObjectReader {
         }
     }
 
-    mutating func interface(_ name: String) -> JSONValue? { single(name)?.value }
+    mutating func interface(_ name: String) -> JSONValue? {
+        single(name)?.value
+    }
 
     /// Reads a `map[string]interface{}`. Returns its members unchanged.
     mutating func interfaceMap(_ name: String) -> [(name: String, value: JSONValue)]? {
         entries(name)?.map { ($0.name, Self.unwrapped($0.place)?.value ?? .null) }
     }
 
-    mutating func `struct`<Value>(_ name: String, or aliases: String..., fields: (inout LooseObjectReader) -> Value)
-        -> Value?
-    { single(name, aliases).map { decode($0, fields) } }
+    mutating func `struct`<Value>(
+        _ name: String,
+        or aliases: String...,
+        fields: (inout LooseObjectReader) -> Value
+    ) -> Value? {
+        single(name, aliases).map { decode($0, fields) }
+    }
 
     mutating func structs<Value>(_ name: String, fields: (inout LooseObjectReader) -> Value) -> [Value]? {
         elements(name)?.map { decode($0, fields) }

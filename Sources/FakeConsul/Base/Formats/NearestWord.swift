@@ -12,6 +12,7 @@ package enum NearestWord {
                 best = (distance, candidate)
             }
         }
+
         return best?.word
     }
 
@@ -24,10 +25,12 @@ package enum NearestWord {
     private static func whole(_ word: String, among candidates: [String]) -> String? {
         let word = word.drop { $0 == "-" }
         guard word.utf8.count > 2 else { return nil }
+
         let found = candidates.filter { candidate in
             let parts = candidate.split { "_-".contains($0) }
             return parts.count > 1 && (parts.first == word || parts.last == word)
         }
+
         return Set(found).count == 1 ? found[0] : nil
     }
 
@@ -38,11 +41,15 @@ package enum NearestWord {
             var row = [i + 1]
             for j in b.indices {
                 var least = min(rows[i][j + 1] + 1, row[j] + 1, rows[i][j] + (a[i] == b[j] ? 0 : 1))
-                if i > 0, j > 0, a[i] == b[j - 1], a[i - 1] == b[j] { least = min(least, rows[i - 1][j - 1] + 1) }
+                if i > 0, j > 0, a[i] == b[j - 1], a[i - 1] == b[j] {
+                    least = min(least, rows[i - 1][j - 1] + 1)
+                }
                 row.append(least)
             }
+
             rows.append(row)
         }
+
         return rows[a.count][b.count]
     }
 }

@@ -9,7 +9,8 @@ protocol ProtobufRecord: BinaryCodable {
 
 extension ProtobufRecord {
     var message: [UInt8] {
-        var (copy, writer) = (self, ProtobufWriter())
+        var copy = self
+        var writer = ProtobufWriter()
         copy.fields(&writer)
         return writer.bytes
     }
@@ -18,12 +19,18 @@ extension ProtobufRecord {
         self.init()
         var message = try ProtobufMessage(bytes)
         fields(&message)
-        if let failure = message.failure { throw failure }
+        if let failure = message.failure {
+            throw failure
+        }
     }
 
-    func write(to writer: inout BinaryWriter) { writer.bytes(message) }
+    func write(to writer: inout BinaryWriter) {
+        writer.bytes(message)
+    }
 
-    init(from reader: inout BinaryReader) throws(FormatError) { try self.init(message: reader.bytes()) }
+    init(from reader: inout BinaryReader) throws(FormatError) {
+        try self.init(message: reader.bytes())
+    }
 }
 
 protocol ProtobufFields {
@@ -46,7 +53,9 @@ extension ProtobufWriter: ProtobufFields {
     mutating func nested(_ number: UInt64, _ fields: (inout ProtobufWriter) -> Void) {
         var message = ProtobufWriter()
         fields(&message)
-        if !message.bytes.isEmpty { self.message(number) { $0 = message } }
+        if !message.bytes.isEmpty {
+            self.message(number) { $0 = message }
+        }
     }
 }
 
@@ -54,7 +63,11 @@ extension ProtobufMessage: ProtobufFields {
     /// After the first error, the other fields keep their values.
     mutating func callAsFunction<Value: ProtobufValue>(_ number: UInt64, _ value: inout Value) {
         guard failure == nil else { return }
-        do throws(FormatError) { value = try Value.read(number, of: self) } catch { failure = error }
+        do throws(FormatError) {
+            value = try Value.read(number, of: self)
+        } catch {
+            failure = error
+        }
     }
 
     mutating func nested(_ number: UInt64, _ fields: (inout ProtobufMessage) -> Void) {
@@ -62,14 +75,18 @@ extension ProtobufMessage: ProtobufFields {
             guard failure == nil, var nested = try message(number) else { return }
             fields(&nested)
             failure = nested.failure
-        } catch { failure = error }
+        } catch {
+            failure = error
+        }
     }
 }
 
 // MARK: Values
 
 extension String: ProtobufValue {
-    func write(as field: UInt64, to writer: inout ProtobufWriter) { writer.text(field, self) }
+    func write(as field: UInt64, to writer: inout ProtobufWriter) {
+        writer.text(field, self)
+    }
 
     static func read(_ field: UInt64, of message: ProtobufMessage) throws(FormatError) -> String {
         try message.text(field)
@@ -77,7 +94,9 @@ extension String: ProtobufValue {
 }
 
 extension [String]: ProtobufValue {
-    func write(as field: UInt64, to writer: inout ProtobufWriter) { writer.texts(field, self) }
+    func write(as field: UInt64, to writer: inout ProtobufWriter) {
+        writer.texts(field, self)
+    }
 
     static func read(_ field: UInt64, of message: ProtobufMessage) throws(FormatError) -> [String] {
         try message.texts(field)
@@ -85,14 +104,20 @@ extension [String]: ProtobufValue {
 }
 
 extension UInt64: ProtobufValue {
-    func write(as field: UInt64, to writer: inout ProtobufWriter) { writer.uint(field, self) }
+    func write(as field: UInt64, to writer: inout ProtobufWriter) {
+        writer.uint(field, self)
+    }
 
-    static func read(_ field: UInt64, of message: ProtobufMessage) -> UInt64 { message.uint(field) }
+    static func read(_ field: UInt64, of message: ProtobufMessage) -> UInt64 {
+        message.uint(field)
+    }
 }
 
 /// Nil if the message lacks the field.
 extension Optional: ProtobufValue where Wrapped: ProtobufValue {
-    func write(as field: UInt64, to writer: inout ProtobufWriter) { self?.write(as: field, to: &writer) }
+    func write(as field: UInt64, to writer: inout ProtobufWriter) {
+        self?.write(as: field, to: &writer)
+    }
 
     static func read(_ field: UInt64, of message: ProtobufMessage) throws(FormatError) -> Wrapped? {
         message.has(field) ? try Wrapped.read(field, of: message) : nil
@@ -117,7 +142,11 @@ extension Instant: ProtobufValue {
         let seconds = Int64(bitPattern: time?.uint(1) ?? 0)
         let (whole, overflows) = seconds.multipliedReportingOverflow(by: 1_000_000_000)
         let (sum, exceeds) = whole.addingReportingOverflow(Int64(Int32(truncatingIfNeeded: time?.uint(2) ?? 0)))
-        if overflows || exceeds { return Instant(nanoseconds: seconds < 0 ? .min : .max) }
+
+        if overflows || exceeds {
+            return Instant(nanoseconds: seconds < 0 ? .min : .max)
+        }
+
         return Instant(nanoseconds: sum)
     }
 }
@@ -136,7 +165,11 @@ struct ProtobufMessage {
     /// - Throws: Go's error for an invalid message.
     init(_ bytes: [UInt8]) throws(FormatError) {
         var reader = BinaryReader(bytes)
-        do throws(FormatError) { while !reader.isAtEnd { try readField(from: &reader) } } catch {
+        do throws(FormatError) {
+            while !reader.isAtEnd {
+                try readField(from: &reader)
+            }
+        } catch {
             throw FormatError("proto: cannot parse invalid wire-format data")
         }
     }
@@ -145,24 +178,38 @@ struct ProtobufMessage {
         let tag = try reader.uint()
         let number = tag >> 3
         guard (1..<1 << 29).contains(number) else { throw reader.broken("invalid number") }
+
         switch tag & 7 {
-        case 0: fields.append((number, .number(try reader.uint())))
-        case 1: _ = try reader.fixed()
-        case 2: fields.append((number, .bytes(try reader.bytes())))
-        case 5: for _ in 0..<4 { _ = try reader.byte() }
+        case 0:
+            fields.append((number, .number(try reader.uint())))
+        case 1:
+            _ = try reader.fixed()
+        case 2:
+            fields.append((number, .bytes(try reader.bytes())))
+        case 5:
+            for _ in 0..<4 {
+                _ = try reader.byte()
+            }
         // Groups are obsolete, and none of our messages has any.
-        default: throw reader.broken("invalid type")
+        default:
+            throw reader.broken("invalid type")
         }
     }
 
-    func has(_ field: UInt64) -> Bool { !all(field).isEmpty }
+    func has(_ field: UInt64) -> Bool {
+        !all(field).isEmpty
+    }
 
     func uint(_ field: UInt64) -> UInt64 {
-        for case (field, .number(let number)) in fields.reversed() { return number }
+        for case (field, .number(let number)) in fields.reversed() {
+            return number
+        }
         return 0
     }
 
-    func text(_ field: UInt64) throws(FormatError) -> String { try texts(field).last ?? "" }
+    func text(_ field: UInt64) throws(FormatError) -> String {
+        try texts(field).last ?? ""
+    }
 
     func texts(_ field: UInt64) throws(FormatError) -> [String] {
         try all(field).map { (bytes) throws(FormatError) in
@@ -185,7 +232,13 @@ struct ProtobufMessage {
     }
 
     private func all(_ field: UInt64) -> [[UInt8]] {
-        fields.compactMap { if case (field, .bytes(let bytes)) = $0 { bytes } else { nil } }
+        fields.compactMap {
+            if case (field, .bytes(let bytes)) = $0 {
+                bytes
+            } else {
+                nil
+            }
+        }
     }
 }
 
@@ -202,10 +255,18 @@ struct ProtobufWriter {
         writer.uint(number)
     }
 
-    mutating func text(_ field: UInt64, _ text: String) { if !text.isEmpty { element(field, Array(text.utf8)) } }
+    mutating func text(_ field: UInt64, _ text: String) {
+        if !text.isEmpty {
+            element(field, Array(text.utf8))
+        }
+    }
 
     /// Writes all elements, even empty ones.
-    mutating func texts(_ field: UInt64, _ list: [String]) { for text in list { element(field, Array(text.utf8)) } }
+    mutating func texts(_ field: UInt64, _ list: [String]) {
+        for text in list {
+            element(field, Array(text.utf8))
+        }
+    }
 
     /// Writes a nested message, even if it is empty.
     mutating func message(_ field: UInt64, _ write: (inout ProtobufWriter) -> Void) {

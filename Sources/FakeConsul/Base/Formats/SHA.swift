@@ -6,9 +6,11 @@ enum SHA2 {
     static func forEachBlock(of bytes: [UInt8], size: Int, _ process: (ArraySlice<UInt8>) -> Void) {
         let whole = bytes[..<(bytes.count - bytes.count % size)]
         var rest = bytes[whole.endIndex...] + [0x80]
+
         // The length takes an eighth of a block. Its lowest eight bytes are always enough.
         let zeros = (2 * size - size / 8 - rest.count) % size + size / 8 - 8
         rest += [UInt8](repeating: 0, count: zeros) + (UInt64(bytes.count) &* 8).bigEndianBytes
+
         for part in [whole, rest] {
             for start in stride(from: part.startIndex, to: part.endIndex, by: size) {
                 process(part[start..<start + size])
@@ -63,14 +65,27 @@ enum SHA256 {
 
     private static func process(_ block: ArraySlice<UInt8>, _ state: inout [UInt32]) {
         var words = [UInt32](repeating: 0, count: 64)
-        for (index, byte) in block.enumerated() { words[index / 4] = words[index / 4] << 8 | UInt32(byte) }
+        for (index, byte) in block.enumerated() {
+            words[index / 4] = words[index / 4] << 8 | UInt32(byte)
+        }
+
         for index in 16..<64 {
-            let (early, late) = (words[index - 15], words[index - 2])
+            let early = words[index - 15]
+            let late = words[index - 2]
             let first = rotate(early, 7) ^ rotate(early, 18) ^ early >> 3
             let second = rotate(late, 17) ^ rotate(late, 19) ^ late >> 10
             words[index] = words[index - 16] &+ first &+ words[index - 7] &+ second
         }
-        var (a, b, c, d, e, f, g, h) = (state[0], state[1], state[2], state[3], state[4], state[5], state[6], state[7])
+
+        var a = state[0]
+        var b = state[1]
+        var c = state[2]
+        var d = state[3]
+        var e = state[4]
+        var f = state[5]
+        var g = state[6]
+        var h = state[7]
+
         for index in 0..<64 {
             let choice = (e & f) ^ (~e & g)
             let mixed = rotate(e, 6) ^ rotate(e, 11) ^ rotate(e, 25)
@@ -79,10 +94,15 @@ enum SHA256 {
             let second = (rotate(a, 2) ^ rotate(a, 13) ^ rotate(a, 22)) &+ majority
             (a, b, c, d, e, f, g, h) = (first &+ second, a, b, c, d &+ first, e, f, g)
         }
-        for (index, word) in [a, b, c, d, e, f, g, h].enumerated() { state[index] &+= word }
+
+        for (index, word) in [a, b, c, d, e, f, g, h].enumerated() {
+            state[index] &+= word
+        }
     }
 
-    private static func rotate(_ word: UInt32, _ count: UInt32) -> UInt32 { word >> count | word << (32 - count) }
+    private static func rotate(_ word: UInt32, _ count: UInt32) -> UInt32 {
+        word >> count | word << (32 - count)
+    }
 
     private static let initial = SHA2.squareRoots.map { UInt32($0 >> 32) }
     private static let constants = SHA2.cubeRoots.prefix(64).map { UInt32($0 >> 32) }
@@ -90,9 +110,13 @@ enum SHA256 {
 
 /// SHA-512 and SHA-384 (FIPS 180-4). SHA-384 has another initial state and a shorter result.
 enum SHA512 {
-    static func hash(_ bytes: [UInt8]) -> [UInt8] { hash(bytes, from: SHA2.squareRoots) }
+    static func hash(_ bytes: [UInt8]) -> [UInt8] {
+        hash(bytes, from: SHA2.squareRoots)
+    }
 
-    static func hash384(_ bytes: [UInt8]) -> [UInt8] { Array(hash(bytes, from: SHA2.nextSquareRoots).prefix(48)) }
+    static func hash384(_ bytes: [UInt8]) -> [UInt8] {
+        Array(hash(bytes, from: SHA2.nextSquareRoots).prefix(48))
+    }
 
     private static func hash(_ bytes: [UInt8], from initial: [UInt64]) -> [UInt8] {
         var state = initial
@@ -102,14 +126,27 @@ enum SHA512 {
 
     private static func process(_ block: ArraySlice<UInt8>, _ state: inout [UInt64]) {
         var words = [UInt64](repeating: 0, count: 80)
-        for (index, byte) in block.enumerated() { words[index / 8] = words[index / 8] << 8 | UInt64(byte) }
+        for (index, byte) in block.enumerated() {
+            words[index / 8] = words[index / 8] << 8 | UInt64(byte)
+        }
+
         for index in 16..<80 {
-            let (early, late) = (words[index - 15], words[index - 2])
+            let early = words[index - 15]
+            let late = words[index - 2]
             let first = rotate(early, 1) ^ rotate(early, 8) ^ early >> 7
             let second = rotate(late, 19) ^ rotate(late, 61) ^ late >> 6
             words[index] = words[index - 16] &+ first &+ words[index - 7] &+ second
         }
-        var (a, b, c, d, e, f, g, h) = (state[0], state[1], state[2], state[3], state[4], state[5], state[6], state[7])
+
+        var a = state[0]
+        var b = state[1]
+        var c = state[2]
+        var d = state[3]
+        var e = state[4]
+        var f = state[5]
+        var g = state[6]
+        var h = state[7]
+
         for index in 0..<80 {
             let choice = (e & f) ^ (~e & g)
             let mixed = rotate(e, 14) ^ rotate(e, 18) ^ rotate(e, 41)
@@ -118,10 +155,15 @@ enum SHA512 {
             let second = (rotate(a, 28) ^ rotate(a, 34) ^ rotate(a, 39)) &+ majority
             (a, b, c, d, e, f, g, h) = (first &+ second, a, b, c, d &+ first, e, f, g)
         }
-        for (index, word) in [a, b, c, d, e, f, g, h].enumerated() { state[index] &+= word }
+
+        for (index, word) in [a, b, c, d, e, f, g, h].enumerated() {
+            state[index] &+= word
+        }
     }
 
-    private static func rotate(_ word: UInt64, _ count: UInt64) -> UInt64 { word >> count | word << (64 - count) }
+    private static func rotate(_ word: UInt64, _ count: UInt64) -> UInt64 {
+        word >> count | word << (64 - count)
+    }
 }
 
 /// SHA-1 (FIPS 180-4). Consul derives the IDs of CA roots from it; no security depends on it here.
@@ -134,11 +176,23 @@ enum SHA1 {
 
     private static func process(_ block: ArraySlice<UInt8>, _ state: inout [UInt32]) {
         var words = [UInt32](repeating: 0, count: 80)
-        for (index, byte) in block.enumerated() { words[index / 4] = words[index / 4] << 8 | UInt32(byte) }
-        for index in 16..<80 {
-            words[index] = rotate(words[index - 3] ^ words[index - 8] ^ words[index - 14] ^ words[index - 16], 1)
+        for (index, byte) in block.enumerated() {
+            words[index / 4] = words[index / 4] << 8 | UInt32(byte)
         }
-        var (a, b, c, d, e) = (state[0], state[1], state[2], state[3], state[4])
+
+        for index in 16..<80 {
+            words[index] = rotate(
+                words[index - 3] ^ words[index - 8] ^ words[index - 14] ^ words[index - 16],
+                1
+            )
+        }
+
+        var a = state[0]
+        var b = state[1]
+        var c = state[2]
+        var d = state[3]
+        var e = state[4]
+
         for index in 0..<80 {
             let (mixed, constant): (UInt32, UInt32) =
                 switch index {
@@ -147,11 +201,17 @@ enum SHA1 {
                 case ..<60: ((b & c) | (b & d) | (c & d), 0x8f1b_bcdc)
                 default: (b ^ c ^ d, 0xca62_c1d6)
                 }
+
             let next = rotate(a, 5) &+ mixed &+ e &+ constant &+ words[index]
             (a, b, c, d, e) = (next, a, rotate(b, 30), c, d)
         }
-        for (index, word) in [a, b, c, d, e].enumerated() { state[index] &+= word }
+
+        for (index, word) in [a, b, c, d, e].enumerated() {
+            state[index] &+= word
+        }
     }
 
-    private static func rotate(_ word: UInt32, _ count: UInt32) -> UInt32 { word << count | word >> (32 - count) }
+    private static func rotate(_ word: UInt32, _ count: UInt32) -> UInt32 {
+        word << count | word >> (32 - count)
+    }
 }

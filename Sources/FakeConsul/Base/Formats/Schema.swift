@@ -45,11 +45,14 @@ package indirect enum Schema: Equatable, Sendable {
     /// Converts a command-line argument to a value of this schema. Invalid ones stay strings, for the reader to reject.
     package func value(of text: String) -> JSONValue {
         switch self {
-        case .flag: text == "true" || text == "false" ? .bool(text == "true") : .string(text)
-        case .integer, .number: (try? JSONParser.parse(Array(text.utf8), .whole)) ?? .string(text)
+        case .flag:
+            text == "true" || text == "false" ? .bool(text == "true") : .string(text)
+        case .integer, .number:
+            (try? JSONParser.parse(Array(text.utf8), .whole)) ?? .string(text)
         case .list(let element):
             .array(text.split(separator: ",", omittingEmptySubsequences: false).map { element.value(of: String($0)) })
-        default: .string(text)
+        default:
+            .string(text)
         }
     }
 
@@ -74,55 +77,83 @@ extension [Schema.Member] {
                 found.append(member)
                 continue
             }
+
             var schemas = [found[place].schema]
-            if case .oneOf(let several) = schemas[0] { schemas = several }
-            if schemas.contains(member.schema) { continue }
+            if case .oneOf(let several) = schemas[0] {
+                schemas = several
+            }
+            if schemas.contains(member.schema) {
+                continue
+            }
+
             found[place] = Schema.Member(
-                member.name, .oneOf(schemas + [member.schema]), optional: !found[place].isRequired)
+                member.name,
+                .oneOf(schemas + [member.schema]),
+                optional: !found[place].isRequired
+            )
         }
+
         return found
     }
 }
 
 extension Schema: JSONWritable {
-    func write(to json: inout JSONWriter) { json.object { json in writeMembers(to: &json) } }
+    func write(to json: inout JSONWriter) {
+        json.object { json in writeMembers(to: &json) }
+    }
 
     /// - Parameter summary: a description to add.
     func writeMembers(to json: inout JSONWriter, summary: String = "") {
-        if !summary.isEmpty { json.member("description", summary) }
+        if !summary.isEmpty {
+            json.member("description", summary)
+        }
+
         switch self {
-        case .any: break
+        case .any:
+            break
         case .text(let values):
             json.member("type", "string")
-            if values.isEmpty { return }
+            if values.isEmpty {
+                return
+            }
             json.member("enum", values)
-        case .integer: json.member("type", "integer")
-        case .number: json.member("type", "number")
-        case .flag: json.member("type", "boolean")
+        case .integer:
+            json.member("type", "integer")
+        case .number:
+            json.member("type", "number")
+        case .flag:
+            json.member("type", "boolean")
         case .list(let element):
             json.member("type", "array")
             json.member("items", element)
-        case .object(let members): Self.write(members, to: &json)
-        case .oneOf(let schemas): json.member("anyOf", schemas)
+        case .object(let members):
+            Self.write(members, to: &json)
+        case .oneOf(let schemas):
+            json.member("anyOf", schemas)
         case .nullable(let schema):
             json.array("anyOf") { json in
                 schema.write(to: &json)
                 json.object { $0.member("type", "null") }
             }
-        case .named(let name): json.member("$ref", "#/components/schemas/" + name)
+        case .named(let name):
+            json.member("$ref", "#/components/schemas/" + name)
         }
     }
 
     private static func write(_ members: [Member], to json: inout JSONWriter) {
         json.member("type", "object")
         let required = members.filter(\.isRequired).map(\.name)
-        if !required.isEmpty { json.member("required", required) }
+        if !required.isEmpty {
+            json.member("required", required)
+        }
+
         json.object("properties") { json in
             for member in members {
                 json.key(member.name)
                 json.object { json in member.schema.writeMembers(to: &json, summary: member.summary) }
             }
         }
+
         json.member("additionalProperties", false)
     }
 }

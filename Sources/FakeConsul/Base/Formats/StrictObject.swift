@@ -20,9 +20,12 @@ package struct StrictObject {
 
     init(_ body: [UInt8]) throws(SettingError) {
         let value: JSONValue
-        do throws(JSONError) { value = try JSONParser.parse(body, .whole) } catch {
+        do throws(JSONError) {
+            value = try JSONParser.parse(body, .whole)
+        } catch {
             throw SettingError("invalid JSON: " + error.message)
         }
+
         try self.init(value, at: "")
     }
 
@@ -31,9 +34,13 @@ package struct StrictObject {
         guard case .object(let members) = value else {
             throw SettingError("must be an object, not \(value.shownInErrors)", field: place)
         }
+
         self.path = path
         self.members = members
-        guard members.count <= 256 else { throw SettingError("must have at most 256 fields", field: place) }
+        guard members.count <= 256 else {
+            throw SettingError("must have at most 256 fields", field: place)
+        }
+
         let sorted = members.map(\.name).sorted { $0.precedesInBytes($1) }
         for (name, next) in zip(sorted, sorted.dropFirst()) where name.utf8.elementsEqual(next.utf8) {
             throw SettingError("is given twice", field: field(name))
@@ -49,11 +56,17 @@ package struct StrictObject {
     }
 
     /// Returns true if the field is present, not yet read, and not null.
-    func has(_ name: String) -> Bool { members.contains { $0.name.utf8.elementsEqual(name.utf8) && !$0.value.isNull } }
+    func has(_ name: String) -> Bool {
+        members.contains { $0.name.utf8.elementsEqual(name.utf8) && !$0.value.isNull }
+    }
 
-    func place(of name: String) -> String { name.isEmpty ? path : field(name) }
+    func place(of name: String) -> String {
+        name.isEmpty ? path : field(name)
+    }
 
-    func error(_ name: String, _ reason: String) -> SettingError { SettingError(reason, field: field(name)) }
+    func error(_ name: String, _ reason: String) -> SettingError {
+        SettingError(reason, field: field(name))
+    }
 
     /// The error for a value of the wrong type, or out of range: `count: must be a whole number, not "x"`.
     func mismatch(_ name: String, _ expected: String, _ value: JSONValue) -> SettingError {
@@ -61,13 +74,19 @@ package struct StrictObject {
     }
 
     func required<Value>(_ name: String, _ value: Value?) throws(SettingError) -> Value {
-        if let value { return value }
+        if let value {
+            return value
+        }
         // A misspelt name is worth more than the missing one.
         let typo = members.first { NearestWord.hint(for: $0.name, among: [name]) != nil }
         throw typo.map { unknown($0.name, among: [name]) } ?? error(name, "is required")
     }
 
-    func finish() throws(SettingError) { if let first = members.first { throw unknown(first.name, among: known) } }
+    func finish() throws(SettingError) {
+        if let first = members.first {
+            throw unknown(first.name, among: known)
+        }
+    }
 
     func unknown(_ name: String, among names: [String]) -> SettingError {
         let names = names.indices.filter { !names[..<$0].contains(names[$0]) }.map { names[$0] }
@@ -83,14 +102,20 @@ package struct StrictObject {
     }
 
     /// Lists fields that could have been given, for the error about an unknown one.
-    mutating func mention(_ names: [String]) { known += names.map { renamed[$0] ?? $0 } }
+    mutating func mention(_ names: [String]) {
+        known += names.map { renamed[$0] ?? $0 }
+    }
 
-    func peek(_ name: String) -> JSONValue? { members.first { $0.name.utf8.elementsEqual(name.utf8) }?.value }
+    func peek(_ name: String) -> JSONValue? {
+        members.first { $0.name.utf8.elementsEqual(name.utf8) }?.value
+    }
 
     /// Removes the field and returns its value; nil if it is absent or null.
     mutating func take(_ name: String) -> JSONValue? {
         mention([name])
-        guard let index = members.firstIndex(where: { $0.name.utf8.elementsEqual(name.utf8) }) else { return nil }
+        guard let index = members.firstIndex(where: { $0.name.utf8.elementsEqual(name.utf8) }) else {
+            return nil
+        }
         let value = members.remove(at: index).value
         return value.isNull ? nil : value
     }
@@ -126,42 +151,66 @@ package struct StrictObject {
 
     mutating func ratio(_ name: String) throws(SettingError) -> Ratio? {
         guard let value = take(name) else { return nil }
+
         switch value {
-        case .string(let text), .number(let text): if let ratio = Ratio(text) { return ratio }
-        default: break
+        case .string(let text), .number(let text):
+            if let ratio = Ratio(text) {
+                return ratio
+            }
+        default:
+            break
         }
+
         throw mismatch(name, Ratio.form, value)
     }
 
     /// One of the values of an enumeration, by name.
-    mutating func choice<Value: RawRepresentable<String> & CaseIterable>(_ name: String) throws(SettingError) -> Value?
-    {
+    mutating func choice<Value: RawRepresentable<String> & CaseIterable>(
+        _ name: String
+    ) throws(SettingError) -> Value? {
         guard let text = try text(name) else { return nil }
-        if let value = Value(rawValue: text) { return value }
-        throw mismatch(name, "one of " + Value.allCases.map(\.rawValue).joined(separator: ", "), .string(text))
+
+        if let value = Value(rawValue: text) {
+            return value
+        }
+
+        throw mismatch(
+            name,
+            "one of " + Value.allCases.map(\.rawValue).joined(separator: ", "),
+            .string(text)
+        )
     }
 
     /// A duration in Go's format: `1.5s`.
-    mutating func duration(_ name: String, in range: ClosedRange<Duration> = .zero ... .seconds(315_360_000))
-        throws(SettingError) -> Duration?
-    {
+    mutating func duration(
+        _ name: String,
+        in range: ClosedRange<Duration> = .zero ... .seconds(315_360_000)
+    ) throws(SettingError) -> Duration? {
         guard let value = take(name) else { return nil }
-        guard case .string(let text) = value, text.utf8.count <= 64, let duration = try? GoDuration.parse(text) else {
+        guard case .string(let text) = value,
+            text.utf8.count <= 64,
+            let duration = try? GoDuration.parse(text)
+        else {
             throw mismatch(name, "a duration such as \"30s\"", value)
         }
         guard range.contains(duration) else {
             let bounds = "\(GoDuration.format(range.lowerBound)) to \(GoDuration.format(range.upperBound))"
             throw error(name, "must be from \(bounds), not \(GoDuration.format(duration))")
         }
+
         return duration
     }
 
     /// An RFC 3339 time, in nanoseconds since the Unix epoch.
     mutating func time(_ name: String) throws(SettingError) -> Int64? {
         guard let value = take(name) else { return nil }
-        guard case .string(let text) = value, text.utf8.count <= 64, let time = try? Timestamp.parseRFC3339(text) else {
+        guard case .string(let text) = value,
+            text.utf8.count <= 64,
+            let time = try? Timestamp.parseRFC3339(text)
+        else {
             throw mismatch(name, "a time such as \"2025-11-24T16:00:00Z\"", value)
         }
+
         return time
     }
 
@@ -171,7 +220,10 @@ package struct StrictObject {
     }
 
     /// The elements of a list, each with its place in the document.
-    mutating func list(_ name: String, upTo limit: Int) throws(SettingError) -> [(path: String, value: JSONValue)]? {
+    mutating func list(
+        _ name: String,
+        upTo limit: Int
+    ) throws(SettingError) -> [(path: String, value: JSONValue)]? {
         guard let value = take(name) else { return nil }
         guard case .array(let elements) = value else { throw mismatch(name, "a list", value) }
         guard elements.count <= limit else { throw error(name, "must have at most \(limit) elements") }
@@ -180,6 +232,7 @@ package struct StrictObject {
 
     mutating func texts(_ name: String, upTo limit: Int) throws(SettingError) -> [String]? {
         guard let elements = try list(name, upTo: limit) else { return nil }
+
         var texts: [String] = []
         for (path, value) in elements {
             guard case .string(let text) = value else {
@@ -188,8 +241,10 @@ package struct StrictObject {
             guard text.utf8.count <= Self.longestText else {
                 throw SettingError("must be at most \(Self.longestText) bytes long", field: path)
             }
+
             texts.append(text)
         }
+
         return texts
     }
 }
@@ -198,12 +253,18 @@ extension JSONValue {
     /// The value for an error message: itself if it is short, else its type.
     var shownInErrors: String {
         switch self {
-        case .null: "null"
-        case .bool(let flag): flag ? "true" : "false"
-        case .number(let text): text.utf8.count <= 32 ? text : "a number"
-        case .string(let text): text.utf8.count <= 64 ? GoQuote.quote(text) : "a string of \(text.utf8.count) bytes"
-        case .array: "a list"
-        case .object: "an object"
+        case .null:
+            "null"
+        case .bool(let flag):
+            flag ? "true" : "false"
+        case .number(let text):
+            text.utf8.count <= 32 ? text : "a number"
+        case .string(let text):
+            text.utf8.count <= 64 ? GoQuote.quote(text) : "a string of \(text.utf8.count) bytes"
+        case .array:
+            "a list"
+        case .object:
+            "an object"
         }
     }
 }

@@ -6,7 +6,9 @@ struct TarReader {
     private let input: [UInt8]
     private var position = 0
 
-    init(_ input: [UInt8]) { self.input = input }
+    init(_ input: [UInt8]) {
+        self.input = input
+    }
 
     private static let invalidHeader = FormatError("archive/tar: invalid tar header")
     private static let unexpectedEnd = FormatError("unexpected EOF")
@@ -27,6 +29,7 @@ struct TarReader {
             default: return TarFile(name: name ?? Self.name(header), content: [])
             }
         }
+
         guard name == nil, size == nil else { throw Self.unexpectedEnd }
         return nil
     }
@@ -37,21 +40,27 @@ struct TarReader {
     /// The offset of the header after the one at `offset`; nil if the archive ends there or the header is broken.
     static func nextHeader(after offset: Int, in bytes: [UInt8]) -> Int? {
         let header = Array(bytes[offset..<offset + TarFile.blockSize])
-        guard header.contains(where: { $0 != 0 }), (try? checkSum(header)) != nil, let count = try? size(header) else {
+        guard header.contains(where: { $0 != 0 }),
+            (try? checkSum(header)) != nil,
+            let count = try? size(header)
+        else {
             return nil
         }
+
         return offset + TarFile.blockSize + count + padding(after: count)
     }
 
     /// Returns the next header, or nil at the end. An archive ends with two empty blocks, or where the input ends.
     private mutating func nextHeader() throws(FormatError) -> [UInt8]? {
         guard position < input.count else { return nil }
+
         let header = try block()
         guard header.contains(where: { $0 != 0 }) else {
             guard position < input.count else { return nil }
             guard try block().allSatisfy({ $0 == 0 }) else { throw Self.invalidHeader }
             return nil
         }
+
         try Self.checkSum(header)
         return header
     }
@@ -59,7 +68,9 @@ struct TarReader {
     /// Checks a header's checksum. Old archivers summed signed bytes.
     private static func checkSum(_ header: [UInt8]) throws(FormatError) {
         let stated = try number(header[148..<156])
-        guard stated == checksum(header) || stated == checksum(header, isSigned: true) else { throw invalidHeader }
+        guard stated == checksum(header) || stated == checksum(header, isSigned: true) else {
+            throw invalidHeader
+        }
     }
 
     private mutating func block() throws(FormatError) -> [UInt8] {
@@ -75,12 +86,16 @@ struct TarReader {
         return content
     }
 
-    static func padding(after count: Int) -> Int { (TarFile.blockSize - count % TarFile.blockSize) % TarFile.blockSize }
+    static func padding(after count: Int) -> Int {
+        (TarFile.blockSize - count % TarFile.blockSize) % TarFile.blockSize
+    }
 
     /// Returns the sum of the header's bytes, with spaces in place of the checksum.
     static func checksum(_ header: [UInt8], isSigned: Bool = false) -> Int {
         header.enumerated().reduce(0) { sum, byte in
-            if (148..<156).contains(byte.offset) { return sum + 0x20 }
+            if (148..<156).contains(byte.offset) {
+                return sum + 0x20
+            }
             return sum + (isSigned ? Int(Int8(bitPattern: byte.element)) : Int(byte.element))
         }
     }
@@ -92,45 +107,74 @@ struct TarReader {
         return String(decoding: path, as: UTF8.self)
     }
 
-    private static func size(_ header: [UInt8]) throws(FormatError) -> Int { try number(header[124..<136]) }
+    private static func size(_ header: [UInt8]) throws(FormatError) -> Int {
+        try number(header[124..<136])
+    }
 
     /// Parses a number in octal digits, or in base 256 if the first bit is set.
     private static func number(_ field: ArraySlice<UInt8>) throws(FormatError) -> Int {
         if let first = field.first, first & 0x80 != 0 {
             let bytes = [first & 0x7f] + field.dropFirst()
-            guard first & 0x40 == 0, bytes.dropLast(7).allSatisfy({ $0 == 0 }) else { throw invalidHeader }
+            guard first & 0x40 == 0,
+                bytes.dropLast(7).allSatisfy({ $0 == 0 })
+            else {
+                throw invalidHeader
+            }
+
             return bytes.suffix(7).reduce(0) { $0 << 8 | Int($1) }
         }
+
         let isFiller: (UInt8) -> Bool = { $0 == 0x20 || $0 == 0 }
         let text = field.drop(while: isFiller).prefix { !isFiller($0) }
-        if text.isEmpty { return 0 }
-        guard text.count <= 12, text.allSatisfy({ (0x30...0x37).contains($0) }) else { throw invalidHeader }
+        if text.isEmpty {
+            return 0
+        }
+
+        guard text.count <= 12,
+            text.allSatisfy({ (0x30...0x37).contains($0) })
+        else {
+            throw invalidHeader
+        }
+
         return text.reduce(0) { $0 << 3 | Int($1 - 0x30) }
     }
 
     /// Parses records of the form `LENGTH KEY=VALUE\n`.
-    private static func paxRecords(_ content: [UInt8], _ name: String?, _ size: Int?) throws(FormatError) -> (
-        name: String?, size: Int?
-    ) {
-        var (name, size) = (name, size)
+    private static func paxRecords(
+        _ content: [UInt8],
+        _ name: String?,
+        _ size: Int?
+    ) throws(FormatError) -> (name: String?, size: Int?) {
+        var name = name
+        var size = size
         var rest = content[...]
         while !rest.isEmpty {
             guard let space = rest.firstIndex(of: 0x20),
-                let length = Int(String(decoding: rest[..<space], as: UTF8.self)), length > space - rest.startIndex + 1,
-                length <= rest.count, rest[rest.startIndex + length - 1] == 0x0a
-            else { throw invalidHeader }
+                let length = Int(String(decoding: rest[..<space], as: UTF8.self)),
+                length > space - rest.startIndex + 1,
+                length <= rest.count,
+                rest[rest.startIndex + length - 1] == 0x0a
+            else {
+                throw invalidHeader
+            }
+
             let record = rest[(space + 1)..<(rest.startIndex + length - 1)]
             guard let equals = record.firstIndex(of: UInt8(ascii: "=")) else { throw invalidHeader }
+
             let value = String(decoding: record[(equals + 1)...], as: UTF8.self)
             switch String(decoding: record[..<equals], as: UTF8.self) {
-            case "path": name = value
+            case "path":
+                name = value
             case "size":
                 guard let bytes = Int(value), bytes >= 0 else { throw invalidHeader }
                 size = bytes
-            default: break
+            default:
+                break
             }
+
             rest = rest[(rest.startIndex + length)...]
         }
+
         return (name, size)
     }
 }
@@ -172,14 +216,21 @@ package struct TarWriter {
     }
 
     /// Returns the whole archive, with the two empty blocks at its end.
-    package consuming func finish() -> [UInt8] { bytes + [UInt8](repeating: 0, count: 2 * TarFile.blockSize) }
+    package consuming func finish() -> [UInt8] {
+        bytes + [UInt8](repeating: 0, count: 2 * TarFile.blockSize)
+    }
 
     private static func put(_ text: [UInt8], at offset: Int, in header: inout [UInt8]) {
         header.replaceSubrange(offset..<offset + text.count, with: text)
     }
 
     /// Writes a number with leading zeros and a zero byte after it.
-    private static func putOctal(_ number: UInt64, digits: Int, at offset: Int, in header: inout [UInt8]) {
+    private static func putOctal(
+        _ number: UInt64,
+        digits: Int,
+        at offset: Int,
+        in header: inout [UInt8]
+    ) {
         let text = Array(String(number, radix: 8).utf8)
         let zeros = [UInt8](repeating: UInt8(ascii: "0"), count: max(0, digits - text.count))
         put(zeros + text + [0], at: offset, in: &header)

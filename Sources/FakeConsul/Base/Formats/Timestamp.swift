@@ -23,7 +23,9 @@ package enum Timestamp {
     }
 
     /// Formats a time for HTTP's `Date` header (RFC 9110 §5.6.7): `Tue, 24 Nov 2026 10:00:00 GMT`.
-    static func httpDate(nanoseconds: Int64) -> String { httpDate(CivilTime(nanoseconds: nanoseconds)) }
+    static func httpDate(nanoseconds: Int64) -> String {
+        httpDate(CivilTime(nanoseconds: nanoseconds))
+    }
 
     static func httpDate(_ time: CivilTime) -> String {
         let weekday = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"][time.weekday]
@@ -31,17 +33,21 @@ package enum Timestamp {
         return "\(weekday), \(padded(time.day, 2)) \(month) \(padded(time.year, 4)) \(time.clock) GMT"
     }
 
-    static let monthNames = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"]
+    static let monthNames = [
+        "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec",
+    ]
 
     /// Returns a fraction of a second with its point, without trailing zeros. Returns an empty string for zero.
     static func fraction(_ value: UInt64, digits: Int) -> String {
         guard value != 0 else { return "" }
+
         var value = value
         var digits = digits
         while value % 10 == 0 {
             value /= 10
             digits -= 1
         }
+
         return "." + padded(Int(value), digits)
     }
 
@@ -62,7 +68,11 @@ struct CivilTime {
 
     init(nanoseconds: Int64) {
         var (seconds, remainder) = nanoseconds.quotientAndRemainder(dividingBy: 1_000_000_000)
-        if remainder < 0 { (seconds, remainder) = (seconds - 1, remainder + 1_000_000_000) }
+        if remainder < 0 {
+            seconds = seconds - 1
+            remainder = remainder + 1_000_000_000
+        }
+
         self.init(seconds: seconds)
         nanosecond = Int(remainder)
     }
@@ -70,8 +80,14 @@ struct CivilTime {
     /// Converts seconds since 1970, which may be outside the range of nanoseconds.
     init(seconds: Int64) {
         var (days, clock) = Int(seconds).quotientAndRemainder(dividingBy: 86_400)
-        if clock < 0 { (days, clock) = (days - 1, clock + 86_400) }
-        (hour, minute, second) = (clock / 3600, clock / 60 % 60, clock % 60)
+        if clock < 0 {
+            days = days - 1
+            clock = clock + 86_400
+        }
+
+        hour = clock / 3600
+        minute = clock / 60 % 60
+        second = clock % 60
         weekday = ((days + 4) % 7 + 7) % 7
         setDate(daysSinceEpoch: days)
     }
@@ -100,13 +116,19 @@ struct CivilTime {
     }
 
     static func daysIn(month: Int, of year: Int) -> Int {
-        if month != 2 { return [4, 6, 9, 11].contains(month) ? 30 : 31 }
+        if month != 2 {
+            return [4, 6, 9, 11].contains(month) ? 30 : 31
+        }
         return year % 4 == 0 && (year % 100 != 0 || year % 400 == 0) ? 29 : 28
     }
 
-    var date: String { "\(Timestamp.padded(year, 4))-\(Timestamp.padded(month, 2))-\(Timestamp.padded(day, 2))" }
+    var date: String {
+        "\(Timestamp.padded(year, 4))-\(Timestamp.padded(month, 2))-\(Timestamp.padded(day, 2))"
+    }
 
-    var clock: String { "\(Timestamp.padded(hour, 2)):\(Timestamp.padded(minute, 2)):\(Timestamp.padded(second, 2))" }
+    var clock: String {
+        "\(Timestamp.padded(hour, 2)):\(Timestamp.padded(minute, 2)):\(Timestamp.padded(second, 2))"
+    }
 }
 
 extension Timestamp {
@@ -142,6 +164,7 @@ private struct RFC3339Reader {
             throw FormatError("parsing time \(quotedText): extra text: \(GoDuration.quoted(text[position...]))")
         }
         guard day >= 1, day <= CivilTime.daysIn(month: month, of: year) else { throw outOfRange("day") }
+
         let days = CivilTime.daysSinceEpoch(year: year, month: month, day: day)
         let seconds = days * 86_400 + hour * 3600 + minute * 60 + second - offset
         let (scaled, overflow) = Int64(seconds).multipliedReportingOverflow(by: 1_000_000_000)
@@ -169,7 +192,10 @@ private struct RFC3339Reader {
     }
 
     private mutating func number(
-        _ width: Int, as element: String, in range: ClosedRange<Int> = 0...9999, _ name: String = ""
+        _ width: Int,
+        as element: String,
+        in range: ClosedRange<Int> = 0...9999,
+        _ name: String = ""
     ) throws(FormatError) -> Int {
         guard let value = digits(width) else { throw refusal(from: position, as: element) }
         guard range.contains(value) else { throw outOfRange(name) }
@@ -185,12 +211,20 @@ private struct RFC3339Reader {
 
     /// Reads the fraction of a second, if there is one. Returns nanoseconds. Digits after the ninth are ignored.
     private mutating func fraction() -> Int {
-        guard position < text.count, text[position] == UInt8(ascii: ".") || text[position] == UInt8(ascii: ",") else {
+        guard position < text.count,
+            text[position] == UInt8(ascii: ".") || text[position] == UInt8(ascii: ",")
+        else {
             return 0
         }
+
         let digits = text[(position + 1)...].prefix(while: \.isASCIIDigit)
-        if !digits.isEmpty { position = digits.endIndex }
-        return (0..<9).reduce(0) { $0 * 10 + ($1 < digits.count ? Int(digits[digits.startIndex + $1] & 15) : 0) }
+        if !digits.isEmpty {
+            position = digits.endIndex
+        }
+
+        return (0..<9).reduce(0) {
+            $0 * 10 + ($1 < digits.count ? Int(digits[digits.startIndex + $1] & 15) : 0)
+        }
     }
 
     /// Reads the time zone. Returns seconds east of UTC.
@@ -198,10 +232,19 @@ private struct RFC3339Reader {
         let start = position
         let sign = position < text.count ? text[position] : 0
         position += 1
-        if sign == UInt8(ascii: "Z") { return 0 }
-        guard sign == UInt8(ascii: "+") || sign == UInt8(ascii: "-"), let hours = digits(2), position < text.count,
+
+        if sign == UInt8(ascii: "Z") {
+            return 0
+        }
+
+        guard sign == UInt8(ascii: "+") || sign == UInt8(ascii: "-"),
+            let hours = digits(2),
+            position < text.count,
             text[position] == UInt8(ascii: ":")
-        else { throw refusal(from: start, as: "Z07:00") }
+        else {
+            throw refusal(from: start, as: "Z07:00")
+        }
+
         position += 1
         guard let minutes = digits(2) else { throw refusal(from: start, as: "Z07:00") }
         guard hours <= 24 else { throw outOfRange("time zone offset hour") }

@@ -40,7 +40,10 @@ struct ChunkedDecoder {
             case .dataEnd: step = readDataEnd(input, &position)
             case .trailer: step = readTrailer(input, &position)
             }
-            if let step { return step }
+
+            if let step {
+                return step
+            }
         }
     }
 
@@ -50,32 +53,50 @@ struct ChunkedDecoder {
         guard let newline = window.firstIndex(of: 0x0a) else {
             return window.count == Self.longestLine ? .failed(.lineTooLong) : .needsMore
         }
+
         let line = input[position..<newline]
         position = newline + 1
         let size: Int
-        do { size = try Self.size(of: line) } catch { return .failed(error) }
+        do {
+            size = try Self.size(of: line)
+        } catch {
+            return .failed(error)
+        }
+
         overhead = max(0, overhead + line.count + 3 - 16 - min(size, 1 << 40) * 2)
-        if overhead > 16 * 1024 { return .failed(.tooMuchOverhead) }
+        if overhead > 16 * 1024 {
+            return .failed(.tooMuchOverhead)
+        }
+
         state = size == 0 ? .trailer : .data(left: size)
         return nil
     }
 
     private static func size(of line: ArraySlice<UInt8>) throws(Failure) -> Int {
         var digits = line
-        while let last = digits.last, last.isBlank || last == 0x0d { digits.removeLast() }
+        while let last = digits.last, last.isBlank || last == 0x0d {
+            digits.removeLast()
+        }
+
         digits = digits.prefix { $0 != UInt8(ascii: ";") }
         var size: UInt64 = 0
         for (index, byte) in digits.enumerated() {
             guard let digit = byte.hexDigit else { throw .invalidLength }
-            if index == 16 { throw .lengthTooLarge }
+            if index == 16 {
+                throw .lengthTooLarge
+            }
             size = size << 4 | UInt64(digit)
         }
+
         return Int(clamping: size)
     }
 
-    private mutating func readData(_ input: [UInt8], _ position: inout Int, _ left: Int, _ body: inout [UInt8])
-        -> Progress?
-    {
+    private mutating func readData(
+        _ input: [UInt8],
+        _ position: inout Int,
+        _ left: Int,
+        _ body: inout [UInt8]
+    ) -> Progress? {
         let taken = min(left, input.count - position)
         body.append(contentsOf: input[position..<position + taken])
         position += taken
@@ -94,14 +115,17 @@ struct ChunkedDecoder {
     /// Skips the trailer: optional fields, and an empty line.
     private mutating func readTrailer(_ input: [UInt8], _ position: inout Int) -> Progress? {
         guard input.count - position >= 2 else { return .needsMore }
+
         if input[position] == 0x0d, input[position + 1] == 0x0a {
             position += 2
             return .finished
         }
+
         let window = input[position..<min(input.count, position + Self.longestLine)]
         guard let end = window.indices.first(where: { window[$0...].starts(with: "\r\n\r\n".utf8) }) else {
             return window.count == Self.longestLine ? .failed(.trailerTooLong) : .needsMore
         }
+
         let lines = input[position..<end].split(separator: 0x0a)
         position = end + 4
         let arePlausible = lines.allSatisfy {

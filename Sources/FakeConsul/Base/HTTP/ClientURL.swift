@@ -22,6 +22,7 @@ struct ClientURL: Sendable {
         guard !bytes.contains(where: { $0 < 0x20 || $0 == 0x7f }) else {
             throw FormatError("net/url: invalid control character in URL")
         }
+
         let (scheme, afterScheme) = try Self.splitScheme(bytes[...])
         self.scheme = scheme
         let question = afterScheme.firstIndex(of: UInt8(ascii: "?"))
@@ -29,20 +30,29 @@ struct ClientURL: Sendable {
         var rest = afterScheme[..<(question ?? afterScheme.endIndex)]
         guard scheme.isEmpty || rest.first == UInt8(ascii: "/") else {
             opaque = String(decoding: rest, as: UTF8.self)
-            (userInfo, host, path, hasAuthority) = (nil, "", "", false)
+            userInfo = nil
+            host = ""
+            path = ""
+            hasAuthority = false
             return
         }
+
         opaque = ""
         hasAuthority = rest.starts(with: "//".utf8)
+
         if hasAuthority {
             let authority = rest.dropFirst(2).prefix { $0 != UInt8(ascii: "/") }
             rest = rest[authority.endIndex...]
             (userInfo, host) = try Self.splitAuthority(authority)
         } else {
-            (userInfo, host) = (nil, "")
+            userInfo = nil
+            host = ""
             let segment = rest.prefix { $0 != UInt8(ascii: "/") }
-            if scheme.isEmpty && segment.contains(UInt8(ascii: ":")) { throw Self.colonInSegment }
+            if scheme.isEmpty && segment.contains(UInt8(ascii: ":")) {
+                throw Self.colonInSegment
+            }
         }
+
         path = try Self.escapedPath(rest)
     }
 
@@ -51,7 +61,9 @@ struct ClientURL: Sendable {
     /// - Parameter path: escaped.
     func with(path: String, query: String?) -> ClientURL {
         var url = self
-        (url.path, url.query, url.opaque) = (path, query, "")
+        url.path = path
+        url.query = query
+        url.opaque = ""
         return url
     }
 
@@ -63,6 +75,7 @@ struct ClientURL: Sendable {
             let name = info.prefix { $0 != ":" }
             return (name.utf8.count < info.utf8.count ? "\(name):***" : info) + "@"
         }
+
         let front = scheme.isEmpty ? "" : "\(scheme):"
         let middle = opaque.isEmpty ? (hasAuthority ? "//\(user ?? "")\(host)\(path)" : path) : opaque
         return front + middle + (query.map { "?" + $0 } ?? "")
@@ -71,8 +84,12 @@ struct ClientURL: Sendable {
     /// The host without its port and brackets.
     var hostName: String {
         if host.utf8.first == UInt8(ascii: "[") {
-            return String(decoding: host.utf8.dropFirst().prefix { $0 != UInt8(ascii: "]") }, as: UTF8.self)
+            return String(
+                decoding: host.utf8.dropFirst().prefix { $0 != UInt8(ascii: "]") },
+                as: UTF8.self
+            )
         }
+
         return portStart.map { String(host[..<$0]) } ?? host
     }
 
@@ -93,9 +110,16 @@ struct ClientURL: Sendable {
     /// Resolves a `Location` header against this URL (RFC 3986 §5.2).
     func resolving(_ location: String) throws(FormatError) -> ClientURL {
         let reference = try ClientURL(parsing: location)
-        if !reference.scheme.isEmpty { return reference }
-        if !reference.host.isEmpty { return try ClientURL(parsing: "\(scheme):\(location)") }
-        if reference.path.isEmpty { return with(path: path, query: reference.query ?? query) }
+        if !reference.scheme.isEmpty {
+            return reference
+        }
+        if !reference.host.isEmpty {
+            return try ClientURL(parsing: "\(scheme):\(location)")
+        }
+        if reference.path.isEmpty {
+            return with(path: path, query: reference.query ?? query)
+        }
+
         let isAbsolute = reference.path.utf8.first == UInt8(ascii: "/")
         let folder = isAbsolute ? "" : path.lastIndex(of: "/").map { String(path[...$0]) } ?? "/"
         let cleaned = String(decoding: GoPath.clean(Array((folder + reference.path).utf8)), as: UTF8.self)
@@ -112,14 +136,19 @@ struct ClientURL: Sendable {
                 isHTTP
                 ? "dial tcp \(url.dialAddress): connect: connection refused"
                 : "unsupported protocol scheme \(GoQuote.quote(url.scheme))"
-        } catch { reason = error.message }
+        } catch {
+            reason = error.message
+        }
+
         return "Get \(GoQuote.quote(text)): \(reason)"
     }
 
     /// Returns the reason why Go's `url.ParseRequestURI` rejects the text, or nil if it is valid.
     static func refusal(ofRequestURI text: String) -> String? {
         let isAbsolute = text == "*" || text.hasPrefix("/")
-        do { return try ClientURL(parsing: text).scheme.isEmpty && !isAbsolute ? notAbsolute : nil } catch {
+        do {
+            return try ClientURL(parsing: text).scheme.isEmpty && !isAbsolute ? notAbsolute : nil
+        } catch {
             return error == colonInSegment ? notAbsolute : error.message
         }
     }
@@ -130,14 +159,21 @@ struct ClientURL: Sendable {
     private static func splitScheme(_ text: ArraySlice<UInt8>) throws(FormatError) -> (String, ArraySlice<UInt8>) {
         for index in text.indices {
             let byte = text[index]
-            if byte.isASCIILetter { continue }
+            if byte.isASCIILetter {
+                continue
+            }
+
             if byte == UInt8(ascii: ":") {
-                if index == text.startIndex { throw FormatError("missing protocol scheme") }
+                if index == text.startIndex {
+                    throw FormatError("missing protocol scheme")
+                }
                 let scheme = text[..<index].map(\.lowercasedASCII)
                 return (String(decoding: scheme, as: UTF8.self), text[(index + 1)...])
             }
+
             guard index > text.startIndex, byte.isASCIIDigit || "+-.".utf8.contains(byte) else { break }
         }
+
         return ("", text)
     }
 
@@ -146,15 +182,27 @@ struct ClientURL: Sendable {
         let host = text[(at.map { $0 + 1 } ?? text.startIndex)...]
         let isValid = Array(text).withUnsafeBufferPointer { Authority.isValid($0) }
         guard isValid else { throw FormatError(reason(forHost: host)) }
+
         let userInfo = at.flatMap { PercentEncoding.decodePath(text[..<$0]) }
-        return (userInfo.map { String(decoding: $0, as: UTF8.self) }, String(decoding: host, as: UTF8.self))
+        return (
+            userInfo.map {
+                String(decoding: $0, as: UTF8.self)
+            },
+            String(decoding: host, as: UTF8.self)
+        )
     }
 
     private static func reason(forHost host: ArraySlice<UInt8>) -> String {
-        if host.first == UInt8(ascii: "["), !host.contains(UInt8(ascii: "]")) { return "missing ']' in host" }
-        if let colon = host.lastIndex(of: UInt8(ascii: ":")), !host[(colon + 1)...].allSatisfy(\.isASCIIDigit) {
+        if host.first == UInt8(ascii: "["), !host.contains(UInt8(ascii: "]")) {
+            return "missing ']' in host"
+        }
+
+        if let colon = host.lastIndex(of: UInt8(ascii: ":")),
+            !host[(colon + 1)...].allSatisfy(\.isASCIIDigit)
+        {
             return "invalid port \"\(String(decoding: host[colon...], as: UTF8.self))\" after host"
         }
+
         return "invalid character in host name"
     }
 
@@ -163,6 +211,7 @@ struct ClientURL: Sendable {
         guard let decoded = PercentEncoding.decodePath(path) else {
             throw FormatError("invalid URL escape \"\(brokenEscape(in: path))\"")
         }
+
         let canBeSent = path.allSatisfy {
             $0.isASCIILetter || $0.isASCIIDigit || "-_.~!$&'()*+,;=:@[]%/".utf8.contains($0)
         }
@@ -173,9 +222,12 @@ struct ClientURL: Sendable {
         var rest = path
         while let percent = rest.firstIndex(of: UInt8(ascii: "%")) {
             let escape = rest[percent...].prefix(3)
-            if PercentEncoding.decodePath(escape) == nil { return String(decoding: escape, as: UTF8.self) }
+            if PercentEncoding.decodePath(escape) == nil {
+                return String(decoding: escape, as: UTF8.self)
+            }
             rest = rest[(percent + 1)...]
         }
+
         return ""
     }
 }

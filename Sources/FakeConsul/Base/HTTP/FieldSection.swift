@@ -2,7 +2,9 @@
 
 /// The header fields of a message. One pass also collects what determines the framing and the life of the connection.
 struct FieldSection {
-    enum Expectation { case none, `continue`, other }
+    enum Expectation {
+        case none, `continue`, other
+    }
 
     private(set) var hosts = 0
     private(set) var hostIsValid = true
@@ -29,8 +31,13 @@ struct FieldSection {
 
     /// Parses the lines after the request line up to the empty line, as strictly as Go's `textproto.ReadMIMEHeader`.
     init(_ section: UnsafeBufferPointer<UInt8>) throws(ProtocolRefusal) {
-        if section.first?.isBlank == true { throw .malformed }
-        let hasFoldedLine = section.indices.dropLast().contains { section[$0] == 0x0a && section[$0 + 1].isBlank }
+        if section.first?.isBlank == true {
+            throw .malformed
+        }
+
+        let hasFoldedLine = section.indices.dropLast().contains {
+            section[$0] == 0x0a && section[$0 + 1].isBlank
+        }
         bytes = hasFoldedLine ? Self.unfolded(section) : [UInt8](section)
         spans.reserveCapacity(8)
         try bytes.withUnsafeBufferPointer { (bytes) throws(ProtocolRefusal) in try readLines(bytes) }
@@ -40,16 +47,27 @@ struct FieldSection {
         var start = 0
         while start < section.count {
             var index = start
-            while index < section.count && section[index] != 0x0a { index += 1 }
+            while index < section.count && section[index] != 0x0a {
+                index += 1
+            }
+
             var end = index
-            if end > start && section[end - 1] == 0x0d { end -= 1 }
-            if end == start { return }
+            if end > start && section[end - 1] == 0x0d {
+                end -= 1
+            }
+            if end == start {
+                return
+            }
+
             try readField(section, start..<end)
             start = index + 1
         }
     }
 
-    private mutating func readField(_ section: UnsafeBufferPointer<UInt8>, _ line: Range<Int>) throws(ProtocolRefusal) {
+    private mutating func readField(
+        _ section: UnsafeBufferPointer<UInt8>,
+        _ line: Range<Int>
+    ) throws(ProtocolRefusal) {
         var colon = line.lowerBound
         while colon < line.upperBound && section[colon] != UInt8(ascii: ":") {
             if !section[colon].isTokenByte {
@@ -58,16 +76,36 @@ struct FieldSection {
             }
             colon += 1
         }
-        if colon == line.upperBound { throw .malformed }
-        for index in colon + 1..<line.upperBound where !section[index].isHeaderValueByte { throw .malformed }
+
+        if colon == line.upperBound {
+            throw .malformed
+        }
+
+        for index in colon + 1..<line.upperBound where !section[index].isHeaderValueByte {
+            throw .malformed
+        }
+
         // Go skips a field without a name.
-        if colon == line.lowerBound { return }
+        if colon == line.lowerBound {
+            return
+        }
+
         var value = colon + 1..<line.upperBound
-        while let first = value.first, section[first].isBlank { value = first + 1..<value.upperBound }
-        while let last = value.last, section[last].isBlank { value = value.lowerBound..<last }
+        while let first = value.first, section[first].isBlank {
+            value = first + 1..<value.upperBound
+        }
+
+        while let last = value.last, section[last].isBlank {
+            value = value.lowerBound..<last
+        }
+
         spans.append(
             HTTPHeaders.Span(
-                name: Int32(line.lowerBound)..<Int32(colon), value: Int32(value.lowerBound)..<Int32(value.upperBound)))
+                name: Int32(line.lowerBound)..<Int32(colon),
+                value: Int32(value.lowerBound)..<Int32(value.upperBound)
+            )
+        )
+
         note(section.part(line.lowerBound..<colon), section.part(value))
     }
 
@@ -87,11 +125,13 @@ struct FieldSection {
         case 10 where name.equalsIgnoringASCIICase("connection"):
             connectionCloses = connectionCloses || Self.hasToken(value, "close")
             connectionKeepsAlive = connectionKeepsAlive || Self.hasToken(value, "keep-alive")
-        case 14 where name.equalsIgnoringASCIICase("content-length"): noteLength(value)
+        case 14 where name.equalsIgnoringASCIICase("content-length"):
+            noteLength(value)
         case 17 where name.equalsIgnoringASCIICase("transfer-encoding"):
             transferEncodings += 1
             isChunked = value.equalsIgnoringASCIICase("chunked")
-        default: break
+        default:
+            break
         }
     }
 
@@ -101,6 +141,7 @@ struct FieldSection {
             lengthsDiffer = lengthsDiffer || !value.elementsEqual(firstLength)
             return
         }
+
         firstLength = [UInt8](value)
         lengthIsEmpty = value.isEmpty
         length = value.allSatisfy(\.isASCIIDigit) ? Int(value.string) : nil
@@ -120,6 +161,7 @@ struct FieldSection {
             lines.append(isContinued ? 0x20 : 0x0a)
             start = end + 1
         }
+
         return lines
     }
 

@@ -5,7 +5,9 @@
 /// The fields of a received request stay in the original bytes, with the position of each. Most are never read, and
 /// creating a String for each would cost more than the rest of the parsing.
 struct HTTPHeaders: Sendable {
-    struct Span: Sendable { let name, value: Range<Int32> }
+    struct Span: Sendable {
+        let name, value: Range<Int32>
+    }
 
     private var bytes: [UInt8] = []
     private var spans: [Span] = []
@@ -13,7 +15,9 @@ struct HTTPHeaders: Sendable {
 
     init() {}
 
-    init(_ fields: [(name: HTTPHeader, value: String)]) { added = fields }
+    init(_ fields: [(name: HTTPHeader, value: String)]) {
+        added = fields
+    }
 
     init(bytes: [UInt8], spans: [Span]) {
         self.bytes = bytes
@@ -27,19 +31,28 @@ struct HTTPHeaders: Sendable {
     /// The first value of the field, or nil. Setting a value replaces all fields with that name, and nil removes them.
     subscript(_ name: HTTPHeader) -> String? {
         get {
-            if let span = spans.first(where: { matches($0, name) }) { return text(span.value) }
+            if let span = spans.first(where: { matches($0, name) }) {
+                return text(span.value)
+            }
             return added.first { $0.name.name.equalsIgnoringASCIICase(name.name) }?.value
         }
         set {
-            if !spans.isEmpty { spans = spans.filter { !matches($0, name) } }
+            if !spans.isEmpty {
+                spans = spans.filter { !matches($0, name) }
+            }
+
             added.removeAll { $0.name.name.equalsIgnoringASCIICase(name.name) }
-            if let newValue { add(name, newValue) }
+            if let newValue {
+                add(name, newValue)
+            }
         }
     }
 
     /// Adds a field and keeps existing ones with the same name.
     mutating func add(_ name: HTTPHeader, _ value: String) {
-        if added.isEmpty { added.reserveCapacity(8) }
+        if added.isEmpty {
+            added.reserveCapacity(8)
+        }
         added.append((name, value))
     }
 
@@ -50,26 +63,37 @@ struct HTTPHeaders: Sendable {
 
     /// Calls `body` with the name and value of each field, in order. Fields that were added one by one are not copied.
     func forEach(_ body: (String, String) -> Void) {
-        for span in spans { body(HTTPHeader(canonicalizing: slice(span.name)).name, text(span.value)) }
-        for field in added { body(field.name.name, field.value) }
+        for span in spans {
+            body(HTTPHeader(canonicalizing: slice(span.name)).name, text(span.value))
+        }
+        for field in added {
+            body(field.name.name, field.value)
+        }
     }
 
     private func slice(_ range: Range<Int32>) -> ArraySlice<UInt8> {
         bytes[Int(range.lowerBound)..<Int(range.upperBound)]
     }
 
-    private func text(_ range: Range<Int32>) -> String { String(decoding: slice(range), as: UTF8.self) }
+    private func text(_ range: Range<Int32>) -> String {
+        String(decoding: slice(range), as: UTF8.self)
+    }
 
     private func matches(_ span: Span, _ name: HTTPHeader) -> Bool {
         guard span.name.count == name.name.utf8.count else { return false }
-        return zip(slice(span.name), name.name.utf8).allSatisfy { $0.lowercasedASCII == $1.lowercasedASCII }
+        return zip(slice(span.name), name.name.utf8).allSatisfy {
+            $0.lowercasedASCII == $1.lowercasedASCII
+        }
     }
 }
 
 /// The name of a header field, in the canonical case that Go writes (`X-Consul-Index`).
 struct HTTPHeader: Sendable {
     let name: String
-    init(_ name: String) { self.name = name }
+
+    init(_ name: String) {
+        self.name = name
+    }
 
     static let accept = HTTPHeader("Accept")
     static let acceptEncoding = HTTPHeader("Accept-Encoding")

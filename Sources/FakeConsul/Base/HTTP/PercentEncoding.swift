@@ -3,7 +3,9 @@
 /// Percent-encoding as in Go's `net/url`.
 package enum PercentEncoding {
     /// Decodes a path; returns nil for an invalid escape. A `+` stays a `+`.
-    package static func decodePath(_ text: some Collection<UInt8>) -> [UInt8]? { decode(text, plusIsSpace: false) }
+    package static func decodePath(_ text: some Collection<UInt8>) -> [UInt8]? {
+        decode(text, plusIsSpace: false)
+    }
 
     /// Decodes a name or value of a query; returns nil for an invalid escape. A `+` is a space.
     static func decodeQueryPart(_ text: some Collection<UInt8>) -> String? {
@@ -16,7 +18,9 @@ package enum PercentEncoding {
     }
 
     /// Escapes a path that need not be UTF-8.
-    static func encodePath(_ path: [UInt8]) -> String { encode(path, keeping: pathMarks) }
+    static func encodePath(_ path: [UInt8]) -> String {
+        encode(path, keeping: pathMarks)
+    }
 
     private static let pathMarks = "-_.~$&+,/:;=@"
 
@@ -31,18 +35,28 @@ package enum PercentEncoding {
         var rest = text.makeIterator()
         while let byte = rest.next() {
             if byte == UInt8(ascii: "%") {
-                guard let high = rest.next()?.hexDigit, let low = rest.next()?.hexDigit else { return nil }
+                guard let high = rest.next()?.hexDigit,
+                    let low = rest.next()?.hexDigit
+                else {
+                    return nil
+                }
                 bytes.append(high << 4 | low)
             } else {
                 bytes.append(plusIsSpace && byte == UInt8(ascii: "+") ? 0x20 : byte)
             }
         }
+
         return bytes
     }
 
-    private static func encode(_ bytes: [UInt8], plusIsSpace: Bool = false, keeping marks: String) -> String {
+    private static func encode(
+        _ bytes: [UInt8],
+        plusIsSpace: Bool = false,
+        keeping marks: String
+    ) -> String {
         var encoded: [UInt8] = []
         encoded.reserveCapacity(bytes.count)
+
         for byte in bytes {
             if isPlain(byte, marks) {
                 encoded.append(byte)
@@ -50,10 +64,13 @@ package enum PercentEncoding {
                 encoded.append(UInt8(ascii: "+"))
             } else {
                 encoded += [
-                    UInt8(ascii: "%"), Hex.digit(byte >> 4).uppercasedASCII, Hex.digit(byte & 15).uppercasedASCII,
+                    UInt8(ascii: "%"),
+                    Hex.digit(byte >> 4).uppercasedASCII,
+                    Hex.digit(byte & 15).uppercasedASCII,
                 ]
             }
         }
+
         return String(decoding: encoded, as: UTF8.self)
     }
 
@@ -70,7 +87,9 @@ package enum GoPath {
     /// Returns the path that the mux would serve. It begins with a slash, keeps a slash at the end, and has no empty,
     /// `.` or `..` elements. Requests for any other spelling are redirected to it.
     package static func clean(_ path: [UInt8]) -> [UInt8] {
-        if isClean(path) { return path }
+        if isClean(path) {
+            return path
+        }
         let cleaned = elements(of: path, keepsParents: false).flatMap { [slash] + $0 }
         return path.last == slash || cleaned.isEmpty ? cleaned + [slash] : cleaned
     }
@@ -85,12 +104,15 @@ package enum GoPath {
                 _ = kept.popLast()
             }
         }
+
         return kept
     }
 
     /// Returns a path that may be relative like Go's `path.Clean`, but keeps a slash at the end. `a/..` becomes `.`.
     static func tidied(_ path: [UInt8]) -> [UInt8] {
-        if path.first == slash { return clean(path) }
+        if path.first == slash {
+            return clean(path)
+        }
         let kept = elements(of: path, keepsParents: true)
         return (kept.isEmpty ? [dot] : Array(kept.joined(separator: [slash]))) + (path.last == slash ? [slash] : [])
     }
@@ -99,18 +121,31 @@ package enum GoPath {
     package static func join(_ first: String, _ second: String) -> String {
         let joined = first.isEmpty ? second : "\(first)/\(second)"
         let cleaned = clean(Array("/\(joined)".utf8))
-        return String(decoding: joined.utf8.first == slash ? cleaned[...] : cleaned.dropFirst(), as: UTF8.self)
+        return String(
+            decoding: joined.utf8.first == slash ? cleaned[...] : cleaned.dropFirst(),
+            as: UTF8.self
+        )
     }
 
     static func isClean(_ path: [UInt8]) -> Bool {
         guard path.first == slash else { return false }
+
         for index in path.indices.dropFirst() where path[index - 1] == slash {
             let next = index + 1
-            if path[index] == slash { return false }
-            if path[index] == dot && (next == path.count || path[next] == slash) { return false }
+            if path[index] == slash {
+                return false
+            }
+            if path[index] == dot && (next == path.count || path[next] == slash) {
+                return false
+            }
+
             guard path[index] == dot, path[next] == dot else { continue }
-            if next + 1 == path.count || path[next + 1] == slash { return false }
+
+            if next + 1 == path.count || path[next + 1] == slash {
+                return false
+            }
         }
+
         return true
     }
 }

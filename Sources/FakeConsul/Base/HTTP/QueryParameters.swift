@@ -10,13 +10,18 @@ struct QueryParameters: Sendable {
 
     init() {}
 
-    init(pairs: [(name: String, value: String)]) { self.pairs = pairs }
+    init(pairs: [(name: String, value: String)]) {
+        self.pairs = pairs
+    }
 
     /// Reads a query string, without its `?`.
-    static func parse(_ query: String) -> QueryParameters { QueryParameters(query.utf8) }
+    static func parse(_ query: String) -> QueryParameters {
+        QueryParameters(query.utf8)
+    }
 
     init(_ query: some Collection<UInt8>) {
         guard !query.isEmpty else { return }
+
         for part in query.split(separator: UInt8(ascii: "&")) {
             let equals = part.firstIndex(of: UInt8(ascii: "="))
             let value = equals.map { part[part.index(after: $0)...] } ?? part[part.endIndex...]
@@ -27,25 +32,36 @@ struct QueryParameters: Sendable {
                 isMalformed = true
                 continue
             }
+
             pairs.append((name, value))
         }
     }
 
     subscript(_ name: String) -> String? { pairs.first { $0.name == name }?.value }
 
-    func has(_ name: String) -> Bool { pairs.contains { $0.name == name } }
+    func has(_ name: String) -> Bool {
+        pairs.contains { $0.name == name }
+    }
 
-    func all(_ name: String) -> [String] { pairs.filter { $0.name == name }.map(\.value) }
+    func all(_ name: String) -> [String] {
+        pairs.filter { $0.name == name }.map(\.value)
+    }
 
     /// The parameters as written by Go's `url.Values.Encode`: sorted by the bytes of their names.
     var encoded: String {
         let sorted = pairs.enumerated().sorted { a, b in
-            if a.element.name.utf8.elementsEqual(b.element.name.utf8) { return a.offset < b.offset }
+            if a.element.name.utf8.elementsEqual(b.element.name.utf8) {
+                return a.offset < b.offset
+            }
             return a.element.name.utf8.lexicographicallyPrecedes(b.element.name.utf8)
         }
-        return sorted.map { _, pair in
-            PercentEncoding.encodeQueryPart(pair.name) + "=" + PercentEncoding.encodeQueryPart(pair.value)
-        }.joined(separator: "&")
+
+        return
+            sorted
+            .map { _, pair in
+                PercentEncoding.encodeQueryPart(pair.name) + "=" + PercentEncoding.encodeQueryPart(pair.value)
+            }
+            .joined(separator: "&")
     }
 }
 
@@ -59,7 +75,10 @@ enum Redaction {
 
     /// Returns the query without the values of `token`. Here, a semicolon also separates parameters.
     static func query(_ query: String) -> String {
-        guard query.utf8.contains(where: { $0 | 0x20 == UInt8(ascii: "t") || $0 == escape }) else { return query }
+        guard query.utf8.contains(where: { $0 | 0x20 == UInt8(ascii: "t") || $0 == escape }) else {
+            return query
+        }
+
         let isSeparator: (UInt8) -> Bool = { $0 == UInt8(ascii: "&") || $0 == UInt8(ascii: ";") }
         var shown: [UInt8] = []
         var rest = Array(query.utf8)[...]
@@ -69,6 +88,7 @@ enum Redaction {
             let isToken = PercentEncoding.decodeQueryPart(name)?.lowercased() == "token"
             shown += isToken ? name + Array("=\(hidden)".utf8) : part
             guard part.endIndex < rest.endIndex else { return String(decoding: shown, as: UTF8.self) }
+
             shown.append(rest[part.endIndex])
             rest = rest[(part.endIndex + 1)...]
         }
@@ -77,6 +97,7 @@ enum Redaction {
     /// Returns the path without the token that the old ACL endpoints have in it (`/v1/acl/info/TOKEN`).
     static func path(_ path: String) -> String {
         guard mayHaveToken(path) else { return path }
+
         let decoded = PercentEncoding.decodePath(Array(path.utf8)) ?? Array(path.utf8)
         for spelling in [decoded, GoPath.clean(decoded)] {
             let parts = spelling.split(separator: UInt8(ascii: "/")).prefix(4).map {
@@ -86,6 +107,7 @@ enum Redaction {
                 return "/v1/acl/\(parts[2])/\(hidden)"
             }
         }
+
         return path
     }
 
@@ -93,10 +115,16 @@ enum Redaction {
     private static func mayHaveToken(_ path: String) -> Bool {
         var last: (UInt8, UInt8) = (0, 0)
         for byte in path.utf8 {
-            if byte == escape { return true }
-            if byte == UInt8(ascii: "l"), last == (UInt8(ascii: "a"), UInt8(ascii: "c")) { return true }
+            if byte == escape {
+                return true
+            }
+            if byte == UInt8(ascii: "l"), last == (UInt8(ascii: "a"), UInt8(ascii: "c")) {
+                return true
+            }
+
             last = (last.1, byte)
         }
+
         return false
     }
 

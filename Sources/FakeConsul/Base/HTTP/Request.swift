@@ -53,22 +53,31 @@ extension Request {
     static func host(of client: String) -> Substring {
         guard let colon = client.lastIndex(of: ":") else { return client[...] }
         let host = client[..<colon]
-        if host.contains(":"), !host.hasPrefix("[") { return client[...] }
+        if host.contains(":"), !host.hasPrefix("[") {
+            return client[...]
+        }
         return host.hasPrefix("[") && host.hasSuffix("]") ? host.dropFirst().dropLast() : host
     }
 
     /// Go's own response to the target `*`: an empty 200 for `OPTIONS`, 400 for other methods. Nil for other targets.
     var asteriskFormResponse: Response? {
         guard rawPath == "*" else { return nil }
-        if method == .options { return Response() }
+        if method == .options {
+            return Response()
+        }
         return Response(status: .badRequest, headers: HTTPHeaders([(.connection, "close")]))
     }
 
     /// The client's token, or an empty string. It is the first one of `?token`, `X-Consul-Token` and
     /// `Authorization: Bearer` (`consul agent/http.go parseToken`).
     var sentToken: String {
-        if let token = query["token"], !token.isEmpty { return token }
-        if let token = headers[.consulToken], !token.isEmpty { return token }
+        if let token = query["token"], !token.isEmpty {
+            return token
+        }
+        if let token = headers[.consulToken], !token.isEmpty {
+            return token
+        }
+
         return bearerToken ?? ""
     }
 
@@ -88,14 +97,23 @@ extension Request {
     /// - Parameter target: path and query as in the request line.
     init?(method: String, target: String, headers: [(name: String, value: String)], body: [UInt8]) {
         var head = "\(method) \(target) HTTP/1.1\r\nHost: localhost\r\n"
-        for (name, value) in headers { head += "\(name): \(value)\r\n" }
-        if !body.isEmpty { head += "Content-Length: \(body.count)\r\n" }
+        for (name, value) in headers {
+            head += "\(name): \(value)\r\n"
+        }
+
+        if !body.isEmpty {
+            head += "Content-Length: \(body.count)\r\n"
+        }
+
         head += "\r\n"
         var parser = RequestParser(remoteAddress: Self.ownAddress)
         (Array(head.utf8) + body).withUnsafeBytes { parser.feed($0) }
-        guard case .request(let request, _) = parser.next(bodyLimit: { _ in .max }), parser.bufferedCount == 0 else {
+        guard case .request(let request, _) = parser.next(bodyLimit: { _ in .max }),
+            parser.bufferedCount == 0
+        else {
             return nil
         }
+
         self = request
     }
 }
@@ -118,7 +136,9 @@ struct RequestID: QuicklyHashed, Sendable {
 struct ListenerID: Hashable, Sendable {
     let number: Int
 
-    init(_ number: Int) { self.number = number }
+    init(_ number: Int) {
+        self.number = number
+    }
 
     /// The simulation's control address.
     static let control = ListenerID(-1)
@@ -127,7 +147,10 @@ struct ListenerID: Hashable, Sendable {
 /// The method of a request. Not an enum, because a client may send any token.
 struct HTTPMethod: Equatable, Sendable {
     let name: String
-    init(_ name: String) { self.name = name }
+
+    init(_ name: String) {
+        self.name = name
+    }
 
     static let get = HTTPMethod("GET")
     static let put = HTTPMethod("PUT")

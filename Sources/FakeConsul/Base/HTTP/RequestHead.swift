@@ -11,19 +11,40 @@ struct RequestHead: Sendable {
         let line = try RequestLine(bytes.part(0..<lineEnd))
         let fieldBytes = bytes.part(min(lineEnd + 1, bytes.count)..<bytes.count)
         let fields = try FieldSection(fieldBytes)
-        framing = MessageFraming(method: line.method, isHTTP11: line.minorVersion > 0 || line.majorVersion > 1)
+        framing = MessageFraming(
+            method: line.method,
+            isHTTP11: line.minorVersion > 0 || line.majorVersion > 1
+        )
+
         try framing.read(fields)
-        if line.majorVersion != 1 && !line.isHTTP2Preface { throw .unsupportedVersion }
+        if line.majorVersion != 1 && !line.isHTTP2Preface {
+            throw .unsupportedVersion
+        }
         if fields.hosts == 0 && framing.isHTTP11 && line.method != .connect && !line.isHTTP2Preface {
             throw .missingHost
         }
-        if fields.hosts == 1 && !fields.hostIsValid { throw .malformedHost }
-        if fields.hasBlankInName { throw .invalidHeaderName }
+        if fields.hosts == 1 && !fields.hostIsValid {
+            throw .malformedHost
+        }
+        if fields.hasBlankInName {
+            throw .invalidHeaderName
+        }
+
         request = Request(
-            method: line.method, rawPath: line.target.rawPath.string, path: line.target.path,
-            rawQuery: line.target.rawQuery.string, query: QueryParameters(line.target.rawQuery),
-            headers: fields.headers, body: [], remoteAddress: remoteAddress, declaredLength: framing.declaredLength)
-        if framing.rejectsExpectation(fields) { throw .expectationFailed }
+            method: line.method,
+            rawPath: line.target.rawPath.string,
+            path: line.target.path,
+            rawQuery: line.target.rawQuery.string,
+            query: QueryParameters(line.target.rawQuery),
+            headers: fields.headers,
+            body: [],
+            remoteAddress: remoteAddress,
+            declaredLength: framing.declaredLength
+        )
+
+        if framing.rejectsExpectation(fields) {
+            throw .expectationFailed
+        }
     }
 }
 
@@ -39,17 +60,32 @@ extension MessageFraming {
 
     /// Applies the header fields that affect the body and the connection (Go's `readTransfer` and `shouldClose`).
     fileprivate mutating func read(_ fields: FieldSection) throws(ProtocolRefusal) {
-        if fields.hosts > 1 { throw .malformed }
-        if isHTTP11 && fields.transferEncodings > 0 {
-            guard fields.transferEncodings == 1, fields.isChunked else { throw .unsupportedTransferEncoding }
-            body = .chunked
-            if fields.trailerIsForbidden { throw .malformed }
+        if fields.hosts > 1 {
+            throw .malformed
         }
-        if fields.lengthsDiffer && body != .chunked { throw .malformed }
+
+        if isHTTP11 && fields.transferEncodings > 0 {
+            guard fields.transferEncodings == 1,
+                fields.isChunked
+            else {
+                throw .unsupportedTransferEncoding
+            }
+
+            body = .chunked
+            if fields.trailerIsForbidden {
+                throw .malformed
+            }
+        }
+
+        if fields.lengthsDiffer && body != .chunked {
+            throw .malformed
+        }
+
         if body != .chunked && fields.lengths > 0 && !fields.lengthIsEmpty {
             guard let length = fields.length else { throw .malformed }
             body = length == 0 ? .none : .length(length)
         }
+
         wantsHTTP10KeepAlive = !isHTTP11 && fields.connectionKeepsAlive
         wantsClose = fields.connectionCloses || (!isHTTP11 && !wantsHTTP10KeepAlive)
     }
@@ -57,8 +93,10 @@ extension MessageFraming {
     /// Returns whether the `Expect` header is unsupported. Records whether the client waits for `100 Continue`.
     fileprivate mutating func rejectsExpectation(_ fields: FieldSection) -> Bool {
         switch fields.expectation {
-        case .none: return false
-        case .other: return true
+        case .none:
+            return false
+        case .other:
+            return true
         case .continue:
             expectsContinue = isHTTP11 && body != .none
             return false
@@ -75,15 +113,20 @@ struct RequestLine {
     /// Parses the line without its line feed. Like Go, requires exactly one space between the parts.
     init(_ bytes: UnsafeBufferPointer<UInt8>) throws(ProtocolRefusal) {
         let line = bytes.last == 0x0d ? bytes.part(0..<bytes.count - 1) : bytes
-        guard let first = line.firstIndex(of: 0x20), first > 0,
+        guard let first = line.firstIndex(of: 0x20),
+            first > 0,
             let second = line.part(first + 1..<line.count).firstIndex(of: 0x20),
             line.part(0..<first).allSatisfy(\.isTokenByte),
             let version = Self.version(line.part(first + second + 2..<line.count))
-        else { throw .malformed }
+        else {
+            throw .malformed
+        }
+
         method = Self.method(line.part(0..<first))
         guard let target = RequestTarget(line.part(first + 1..<first + 1 + second), method: method) else {
             throw .malformed
         }
+
         self.target = target
         majorVersion = version.major
         minorVersion = version.minor
@@ -95,14 +138,24 @@ struct RequestLine {
     }
 
     static func version(_ text: UnsafeBufferPointer<UInt8>) -> (major: UInt8, minor: UInt8)? {
-        guard text.count == 8, text.starts(with: "HTTP/".utf8), text[6] == UInt8(ascii: ".") else { return nil }
+        guard text.count == 8,
+            text.starts(with: "HTTP/".utf8),
+            text[6] == UInt8(ascii: ".")
+        else {
+            return nil
+        }
         guard text[5].isASCIIDigit, text[7].isASCIIDigit else { return nil }
         return (text[5] & 0x0f, text[7] & 0x0f)
     }
 
     private static func method(_ bytes: UnsafeBufferPointer<UInt8>) -> HTTPMethod {
-        if bytes.elementsEqual("GET".utf8) { return .get }
-        if bytes.elementsEqual("PUT".utf8) { return .put }
+        if bytes.elementsEqual("GET".utf8) {
+            return .get
+        }
+        if bytes.elementsEqual("PUT".utf8) {
+            return .put
+        }
+
         return HTTPMethod(bytes.string)
     }
 }
@@ -156,6 +209,7 @@ struct ProtocolRefusal: Error, Equatable, Sendable {
         if self == .expectationFailed {
             return Array("HTTP/1.1 417 Expectation Failed\r\nConnection: close\r\nContent-Length: 0\r\n\r\n".utf8)
         }
+
         let line = "\(status.code) \(status.reason ?? "")" + (detail.map { ": \($0)" } ?? "")
         let body = self == .unsupportedTransferEncoding ? "Unsupported transfer encoding" : line
         let fields = "Content-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n"

@@ -52,25 +52,47 @@ struct RequestParser {
     var bufferedCount: Int { buffer.count - position }
 
     /// True if no byte of the next request has arrived.
-    var isIdle: Bool { if case .head = phase { bufferedCount == 0 } else { false } }
+    var isIdle: Bool {
+        if case .head = phase {
+            bufferedCount == 0
+        } else {
+            false
+        }
+    }
 
-    var isReadingHead: Bool { if case .head = phase { true } else { false } }
+    var isReadingHead: Bool {
+        if case .head = phase {
+            true
+        } else {
+            false
+        }
+    }
 
     mutating func feed(_ bytes: UnsafeRawBufferPointer) {
-        if case .over = phase { return }
+        if case .over = phase {
+            return
+        }
         buffer.append(contentsOf: bytes)
     }
 
-    mutating func end() { inputHasEnded = true }
+    mutating func end() {
+        inputHasEnded = true
+    }
 
     /// Returns the next step for the caller. `bodyLimit` returns the maximum length of a request's body.
     mutating func next(bodyLimit: (RequestHead) -> Int) -> Output {
         while true {
             switch phase {
-            case .head: if let output = readHead(bodyLimit) { return output }
-            case .fixedBody(let head, let left): return readFixedBody(head, left)
-            case .chunkedBody(let head, let decoder, let limit): return readChunks(head, decoder, limit)
-            case .over: return .needsMore
+            case .head:
+                if let output = readHead(bodyLimit) {
+                    return output
+                }
+            case .fixedBody(let head, let left):
+                return readFixedBody(head, left)
+            case .chunkedBody(let head, let decoder, let limit):
+                return readChunks(head, decoder, limit)
+            case .over:
+                return .needsMore
             }
         }
     }
@@ -79,9 +101,18 @@ struct RequestParser {
     private mutating func readHead(_ bodyLimit: (RequestHead) -> Int) -> Output? {
         skipLeadingLineEnds()
         guard let end = headEnd() else { return refuseUnfinishedHead() }
-        if end - position > headLimit { return refuse(.headTooLarge) }
+
+        if end - position > headLimit {
+            return refuse(.headTooLarge)
+        }
+
         var head: RequestHead
-        do throws(ProtocolRefusal) { head = try parsedHead(upTo: end) } catch { return refuse(error) }
+        do throws(ProtocolRefusal) {
+            head = try parsedHead(upTo: end)
+        } catch {
+            return refuse(error)
+        }
+
         let userAgent = userAgent ?? head.request.headers[.userAgent] ?? ""
         self.userAgent = userAgent
         head.request.userAgent = userAgent
@@ -99,13 +130,17 @@ struct RequestParser {
     /// Skips up to four bytes of line breaks after a POST, which some old clients send (Go's `numLeadingCRorLF`).
     private mutating func skipLeadingLineEnds() {
         guard lastMethodWasPost, scanned == position, bufferedCount > 0 else { return }
+
         var skipped = 0
         while skipped < 4, position < buffer.count, buffer[position] == 0x0d || buffer[position] == 0x0a {
             position += 1
             skipped += 1
         }
+
         scanned = position
-        if position < buffer.count { lastMethodWasPost = false }
+        if position < buffer.count {
+            lastMethodWasPost = false
+        }
     }
 
     /// Returns the offset after the empty line that ends the head, or nil if it has not arrived.
@@ -114,16 +149,29 @@ struct RequestParser {
             var index = max(scanned, position)
             while index < bytes.count {
                 if bytes[index] == 0x0a {
-                    if requestLineEnd == nil { requestLineEnd = index }
-                    if index + 1 == bytes.count { break }
-                    if bytes[index + 1] == 0x0a { return index + 2 }
+                    if requestLineEnd == nil {
+                        requestLineEnd = index
+                    }
+                    if index + 1 == bytes.count {
+                        break
+                    }
+                    if bytes[index + 1] == 0x0a {
+                        return index + 2
+                    }
+
                     if bytes[index + 1] == 0x0d {
-                        if index + 2 == bytes.count { break }
-                        if bytes[index + 2] == 0x0a { return index + 3 }
+                        if index + 2 == bytes.count {
+                            break
+                        }
+                        if bytes[index + 2] == 0x0a {
+                            return index + 3
+                        }
                     }
                 }
+
                 index += 1
             }
+
             scanned = index
             return nil
         }
@@ -131,21 +179,35 @@ struct RequestParser {
 
     /// Rejects an incomplete head that can no longer become valid.
     private mutating func refuseUnfinishedHead() -> Output {
-        if bufferedCount > headLimit { return refuse(.headTooLarge) }
+        if bufferedCount > headLimit {
+            return refuse(.headTooLarge)
+        }
+
         if inputHasEnded {
-            if bufferedCount > 0 { return refuse(.malformed) }
+            if bufferedCount > 0 {
+                return refuse(.malformed)
+            }
             phase = .over
             return .needsMore
         }
-        if !requestLineIsChecked, let refusal = requestLineRefusal() { return refuse(refusal) }
+
+        if !requestLineIsChecked, let refusal = requestLineRefusal() {
+            return refuse(refusal)
+        }
+
         return .needsMore
     }
 
     private mutating func requestLineRefusal() -> ProtocolRefusal? {
         guard let end = requestLineEnd else { return nil }
+
         requestLineIsChecked = true
         return buffer.withUnsafeBufferPointer { bytes in
-            do throws(ProtocolRefusal) { _ = try RequestLine(bytes.part(position..<end)) } catch { return error }
+            do throws(ProtocolRefusal) {
+                _ = try RequestLine(bytes.part(position..<end))
+            } catch {
+                return error
+            }
             return nil
         }
     }
@@ -154,14 +216,17 @@ struct RequestParser {
     private mutating func begin(_ head: RequestHead, _ bodyLimit: (RequestHead) -> Int) -> Output? {
         var head = head
         switch head.framing.body {
-        case .none: return .request(head.request, head.framing)
+        case .none:
+            return .request(head.request, head.framing)
         case .length(let length):
             guard length > bodyLimit(head) else {
                 phase = .fixedBody(head, left: length)
                 return head.framing.expectsContinue ? .sendContinue : nil
             }
             head.request.bodyFault = .declaredTooLong
-            if length >= Self.discardLimit || head.framing.expectsContinue { return finish(head, closing: true) }
+            if length >= Self.discardLimit || head.framing.expectsContinue {
+                return finish(head, closing: true)
+            }
             phase = .fixedBody(head, left: length)
             return nil
         case .chunked:
@@ -173,25 +238,44 @@ struct RequestParser {
     /// Reads a body of known length. A body that is too long is dropped.
     private mutating func readFixedBody(_ head: RequestHead, _ left: Int) -> Output {
         let isWanted = head.request.bodyFault == nil
-        if body.isEmpty, isWanted { body.reserveCapacity(min(left, 1 << 20)) }
+        if body.isEmpty, isWanted {
+            body.reserveCapacity(min(left, 1 << 20))
+        }
+
         let taken = min(left, bufferedCount)
-        if isWanted { body.append(contentsOf: buffer[position..<position + taken]) }
+        if isWanted {
+            body.append(contentsOf: buffer[position..<position + taken])
+        }
+
         consume(upTo: position + taken)
-        if taken == left { return finish(head) }
+        if taken == left {
+            return finish(head)
+        }
+
         phase = .fixedBody(head, left: left - taken)
         guard inputHasEnded else { return .needsMore }
         return isWanted ? fail(head, .endedEarly) : finish(head, closing: true)
     }
 
-    private mutating func readChunks(_ head: RequestHead, _ decoder: ChunkedDecoder, _ limit: Int) -> Output {
+    private mutating func readChunks(
+        _ head: RequestHead,
+        _ decoder: ChunkedDecoder,
+        _ limit: Int
+    ) -> Output {
         var decoder = decoder
         var end = position
         let progress = decoder.read(buffer, from: &end, into: &body)
         consume(upTo: end)
-        if body.count > limit { return fail(head, .tooLong) }
+
+        if body.count > limit {
+            return fail(head, .tooLong)
+        }
+
         switch progress {
-        case .finished: return finish(head)
-        case .failed(let failure): return fail(head, .malformedChunks(failure))
+        case .finished:
+            return finish(head)
+        case .failed(let failure):
+            return fail(head, .malformedChunks(failure))
         case .needsMore:
             phase = .chunkedBody(head, decoder, limit: limit)
             return inputHasEnded ? fail(head, .endedEarly) : .needsMore
@@ -204,7 +288,11 @@ struct RequestParser {
         head.framing.mustClose = closing
         body = []
         phase = closing ? .over : .head
-        if closing { drop() }
+
+        if closing {
+            drop()
+        }
+
         return .request(head.request, head.framing)
     }
 
@@ -232,13 +320,19 @@ struct RequestParser {
         position = end
         requestLineEnd = nil
         requestLineIsChecked = false
+
         if position == buffer.count {
-            if buffer.capacity > 4096 { buffer = [] } else { buffer.removeAll(keepingCapacity: true) }
+            if buffer.capacity > 4096 {
+                buffer = []
+            } else {
+                buffer.removeAll(keepingCapacity: true)
+            }
             position = 0
         } else if position > 1 << 16 {
             buffer.removeSubrange(0..<position)
             position = 0
         }
+
         scanned = position
     }
 }

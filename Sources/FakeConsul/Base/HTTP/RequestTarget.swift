@@ -12,6 +12,7 @@ extension RequestTarget {
     /// Returns nil if Go responds with 400: for control bytes, an invalid escape or host, or a path without a slash.
     init?(_ target: UnsafeBufferPointer<UInt8>, method: HTTPMethod) {
         guard !target.isEmpty, !target.contains(where: { $0 < 0x20 || $0 == 0x7f }) else { return nil }
+
         if target.count == 1 && target[0] == UInt8(ascii: "*") {
             self.init(rawPath: target, path: [UInt8](target), rawQuery: target.part(1..<1))
         } else if target[0] == UInt8(ascii: "/") {
@@ -30,7 +31,12 @@ extension RequestTarget {
         let raw = text.part(0..<question)
         let hasEscapes = raw.contains(UInt8(ascii: "%"))
         guard let path = hasEscapes ? PercentEncoding.decodePath(raw) : [UInt8](raw) else { return nil }
-        self.init(rawPath: raw, path: path, rawQuery: text.part(min(question + 1, text.count)..<text.count))
+
+        self.init(
+            rawPath: raw,
+            path: path,
+            rawQuery: text.part(min(question + 1, text.count)..<text.count)
+        )
     }
 
     private init?(afterScheme rest: UnsafeBufferPointer<UInt8>) {
@@ -56,11 +62,19 @@ extension RequestTarget {
     /// Returns the part after `scheme:`, or nil if there is no scheme.
     private static func afterScheme(_ target: UnsafeBufferPointer<UInt8>) -> UnsafeBufferPointer<UInt8>? {
         for (index, byte) in target.enumerated() {
-            if byte.isASCIILetter { continue }
-            if index == 0 { return nil }
-            if byte == UInt8(ascii: ":") { return target.part(index + 1..<target.count) }
+            if byte.isASCIILetter {
+                continue
+            }
+            if index == 0 {
+                return nil
+            }
+            if byte == UInt8(ascii: ":") {
+                return target.part(index + 1..<target.count)
+            }
+
             guard byte.isASCIIDigit || "+-.".utf8.contains(byte) else { return nil }
         }
+
         return nil
     }
 }

@@ -8,7 +8,10 @@ struct Response: Sendable {
 
     static func text(_ text: String, _ status: HTTPStatus) -> Response {
         Response(
-            status: status, headers: HTTPHeaders([(.contentType, "text/plain; charset=utf-8")]), body: Array(text.utf8))
+            status: status,
+            headers: HTTPHeaders([(.contentType, "text/plain; charset=utf-8")]),
+            body: Array(text.utf8)
+        )
     }
 
     static let badGateway = text("the agent does not answer", .badGateway)
@@ -36,7 +39,9 @@ public struct HTTPAnswer: Sendable {
     public var text: String { String(decoding: body, as: UTF8.self) }
 
     /// Returns the first value of a header, or nil. Upper and lower case do not matter.
-    public func header(_ name: String) -> String? { fields[HTTPHeader(name)] }
+    public func header(_ name: String) -> String? {
+        fields[HTTPHeader(name)]
+    }
 
     package var json: JSONValue { JSONValue.reading(body) ?? .null }
     /// The value of `X-Consul-Index`; 0 if there is none.
@@ -61,8 +66,10 @@ enum HangUp: Equatable, Sendable {
     /// Returns the part of the response that reaches the client, or nil if nothing does.
     func seen(of response: Response) -> Response? {
         switch self {
-        case .reset, .emptyReply, .garbage: return nil
-        case .answerAndClose: return response
+        case .reset, .emptyReply, .garbage:
+            return nil
+        case .answerAndClose:
+            return response
         case .truncated(let bytes), .resetWithin(let bytes):
             var seen = response
             seen.body = Array(response.body.prefix(max(0, bytes)))
@@ -74,12 +81,22 @@ enum HangUp: Equatable, Sendable {
 /// Redirects as Go's `http.Redirect` writes them.
 enum Redirect {
     /// Returns a 301 or a 307. For GET, it has a small HTML page, and for HEAD only the page's content type.
-    static func response(to location: String, for method: HTTPMethod, isTemporary: Bool = false) -> Response {
+    static func response(
+        to location: String,
+        for method: HTTPMethod,
+        isTemporary: Bool = false
+    ) -> Response {
         var response = Response(status: isTemporary ? .temporaryRedirect : .movedPermanently)
         let title = isTemporary ? "Temporary Redirect" : "Moved Permanently"
         response.headers.add(.location, location)
-        if method == .get || method == .head { response.headers.add(.contentType, "text/html; charset=utf-8") }
-        if method == .get { response.body = Array("<a href=\"\(escaped(location))\">\(title)</a>.\n\n".utf8) }
+
+        if method == .get || method == .head {
+            response.headers.add(.contentType, "text/html; charset=utf-8")
+        }
+        if method == .get {
+            response.body = Array("<a href=\"\(escaped(location))\">\(title)</a>.\n\n".utf8)
+        }
+
         return response
     }
 
@@ -95,6 +112,7 @@ enum Redirect {
             default: out.unicodeScalars.append(character)
             }
         }
+
         return out
     }
 }
@@ -108,11 +126,15 @@ enum AcceptEncoding {
     static func acceptsGzip(_ header: String) -> Bool {
         for part in header.split(separator: ",") {
             let pieces = part.split(separator: ";", omittingEmptySubsequences: false)
-            guard let coding = pieces.first, String(coding).trimmingASCIISpaces().lowercased() == "gzip" else {
+            guard let coding = pieces.first,
+                String(coding).trimmingASCIISpaces().lowercased() == "gzip"
+            else {
                 continue
             }
+
             return pieces.dropFirst().allSatisfy { weight(of: String($0).trimmingASCIISpaces()) > 0 }
         }
+
         return false
     }
 

@@ -10,16 +10,28 @@ struct ResponseWriter {
     func write(_ response: Response, into output: inout [UInt8]) -> Bool {
         let length = response.body.count
         // Only for an empty buffer: reserving the exact size each time would copy the waiting responses.
-        if output.isEmpty { output.reserveCapacity(length + 256) }
+        if output.isEmpty {
+            output.reserveCapacity(length + 256)
+        }
+
         let hasLength = response.headers[.contentLength] != nil || allowsBody(response.status)
-        let stays = writeHead(response, isDelimited: hasLength || !allowsBody(response.status), into: &output)
+        let stays = writeHead(
+            response,
+            isDelimited: hasLength || !allowsBody(response.status),
+            into: &output
+        )
+
         if allowsBody(response.status) && response.headers[.contentLength] == nil && (!isHead || length > 0) {
             output.append("Content-Length: ")
             output.append(decimal: length)
             output.append("\r\n")
         }
+
         output.append("\r\n")
-        if !isHead && allowsBody(response.status) { output.append(contentsOf: response.body) }
+        if !isHead && allowsBody(response.status) {
+            output.append(contentsOf: response.body)
+        }
+
         return stays
     }
 
@@ -28,23 +40,32 @@ struct ResponseWriter {
     func begin(_ response: Response, into output: inout [UInt8]) -> Bool {
         let hasLength = response.headers[.contentLength] != nil
         let stays = writeHead(response, isDelimited: hasLength, into: &output)
-        if isChunked && !hasLength { output.append("Transfer-Encoding: chunked\r\n") }
+        if isChunked && !hasLength {
+            output.append("Transfer-Encoding: chunked\r\n")
+        }
+
         output.append("\r\n")
         return stays
     }
 
     func writePiece(_ bytes: [UInt8], hasLength: Bool = false, into output: inout [UInt8]) {
         guard !bytes.isEmpty, !isHead else { return }
+
         if isChunked && !hasLength {
             output.append(contentsOf: String(bytes.count, radix: 16).utf8)
             output.append("\r\n")
         }
+
         output.append(contentsOf: bytes)
-        if isChunked && !hasLength { output.append("\r\n") }
+        if isChunked && !hasLength {
+            output.append("\r\n")
+        }
     }
 
     func end(hasLength: Bool = false, into output: inout [UInt8]) {
-        if isChunked && !hasLength && !isHead { output.append("0\r\n\r\n") }
+        if isChunked && !hasLength && !isHead {
+            output.append("0\r\n\r\n")
+        }
     }
 
     private var isHead: Bool { framing.method == .head }
@@ -61,22 +82,32 @@ struct ResponseWriter {
         var handlerCloses = false
         var handlerDates = false
         response.headers.forEach { name, value in
-            if name == "Connection" { handlerCloses = handlerCloses || value.equalsIgnoringASCIICase("close") }
-            if name == "Date" { handlerDates = true }
+            if name == "Connection" {
+                handlerCloses = handlerCloses || value.equalsIgnoringASCIICase("close")
+            }
+            if name == "Date" {
+                handlerDates = true
+            }
+
             Self.writeField(name, value, into: &output)
         }
+
         if !handlerDates {
             output.append("Date: ")
             output.append(contentsOf: date)
             output.append("\r\n")
         }
+
         let keeps10 = framing.wantsHTTP10KeepAlive && (isDelimited || isHead)
         let closes = framing.mustClose || framing.wantsClose || handlerCloses || (!framing.isHTTP11 && !keeps10)
         if closes {
-            if !handlerCloses && (framing.isHTTP11 || framing.mustClose) { output.append("Connection: close\r\n") }
+            if !handlerCloses && (framing.isHTTP11 || framing.mustClose) {
+                output.append("Connection: close\r\n")
+            }
         } else if keeps10 {
             output.append("Connection: keep-alive\r\n")
         }
+
         return !closes
     }
 
@@ -85,15 +116,18 @@ struct ResponseWriter {
             output.append("HTTP/1.1 200 OK\r\n")
             return
         }
+
         output.append(framing.isHTTP11 ? "HTTP/1.1 " : "HTTP/1.0 ")
         output.append(decimal: status.code)
         output.append(" ")
+
         if let reason = status.reason {
             output.append(reason)
         } else {
             output.append("status code ")
             output.append(decimal: status.code)
         }
+
         output.append("\r\n")
     }
 
@@ -103,7 +137,11 @@ struct ResponseWriter {
         output.append(": ")
         let start = output.count
         output.append(contentsOf: value.utf8)
-        for index in start..<output.count where output[index] == 0x0d || output[index] == 0x0a { output[index] = 0x20 }
+
+        for index in start..<output.count where output[index] == 0x0d || output[index] == 0x0a {
+            output[index] = 0x20
+        }
+
         output.append("\r\n")
     }
 }

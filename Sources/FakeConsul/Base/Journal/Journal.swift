@@ -21,26 +21,51 @@ final class Journal {
     static let defaultCapacity = 10_000
     static let maxCapacity = 1_000_000
 
-    init(capacity: Int = defaultCapacity) { self.capacity = min(max(0, capacity), Self.maxCapacity) }
+    init(capacity: Int = defaultCapacity) {
+        self.capacity = min(max(0, capacity), Self.maxCapacity)
+    }
 
     var dropped: UInt64 { total - UInt64(records.count) }
 
     func began(_ request: Request, id: RequestID, at agent: Int, now: Instant) {
         add(id) { number in
             JournalRecord(
-                number: number, at: now, agent: agent, method: request.method, path: request.rawPath,
-                query: request.rawQuery, client: request.remoteAddress, userAgent: request.userAgent,
+                number: number,
+                at: now,
+                agent: agent,
+                method: request.method,
+                path: request.rawPath,
+                query: request.rawQuery,
+                client: request.remoteAddress,
+                userAgent: request.userAgent,
                 token: mark(of: request.sentToken),
-                indexSent: request.rawQuery.isEmpty ? 0 : request.query["index"].flatMap { UInt64($0) } ?? 0)
+                indexSent: request.rawQuery.isEmpty ? 0 : request.query["index"].flatMap { UInt64($0) } ?? 0
+            )
         }
     }
 
     /// Records a DNS query for a name and a type of records, such as `SRV`.
-    func began(_ name: String, _ type: String, from client: String, id: RequestID, at agent: Int, now: Instant) {
+    func began(
+        _ name: String,
+        _ type: String,
+        from client: String,
+        id: RequestID,
+        at agent: Int,
+        now: Instant
+    ) {
         add(id) { number in
             JournalRecord(
-                number: number, at: now, agent: agent, method: .dns, path: name, query: "type=" + type, client: client,
-                userAgent: HTTPMethod.dns.name, token: .none, indexSent: 0)
+                number: number,
+                at: now,
+                agent: agent,
+                method: .dns,
+                path: name,
+                query: "type=" + type,
+                client: client,
+                userAgent: HTTPMethod.dns.name,
+                token: .none,
+                indexSent: 0
+            )
         }
     }
 
@@ -49,69 +74,119 @@ final class Journal {
         let id = RequestID(slot: RequestID.dnsSlot, serial: 0)
         add(id) { number in
             JournalRecord(
-                number: number, at: now, agent: agent, method: HTTPMethod("TCP"), path: "", query: "", client: client,
-                userAgent: "", token: .none, indexSent: 0, message: reason, endedAt: now)
+                number: number,
+                at: now,
+                agent: agent,
+                method: HTTPMethod("TCP"),
+                path: "",
+                query: "",
+                client: client,
+                userAgent: "",
+                token: .none,
+                indexSent: 0,
+                message: reason,
+                endedAt: now
+            )
         }
+
         open[id] = nil
     }
 
     private func add(_ id: RequestID, _ make: (UInt64) -> JournalRecord) {
         total += 1
-        if capacity == 0 { return }
+        if capacity == 0 {
+            return
+        }
+
         let record = make(total)
-        if record.hasFailed { failures[record.agent, default: 0] += 1 }
-        if records.count < capacity { records.append(record) } else { records[place(of: total)] = record }
+        if record.hasFailed {
+            failures[record.agent, default: 0] += 1
+        }
+
+        if records.count < capacity {
+            records.append(record)
+        } else {
+            records[place(of: total)] = record
+        }
+
         open[id] = total
     }
 
     /// - Parameter isWhole: false if the connection broke within the body.
     func answered(_ id: RequestID, _ response: Response, isWhole: Bool = true, now: Instant) {
         guard let number = open.removeValue(forKey: id) else { return }
+
         update(number) { record in
             record.status = response.status.code
             record.endedAt = now
             record.bytes = response.body.count
             record.isCut = !isWhole
-            if record.isError, isWhole { record.message = String(decoding: response.body.prefix(200), as: UTF8.self) }
+
+            if record.isError, isWhole {
+                record.message = String(decoding: response.body.prefix(200), as: UTF8.self)
+            }
+
             record.indexGot = response.headers[.consulIndex].flatMap { UInt64($0) } ?? 0
-            if record.wake == .none, record.indexSent > 0, record.indexGot > record.indexSent { record.wake = .index }
+            if record.wake == .none, record.indexSent > 0, record.indexGot > record.indexSent {
+                record.wake = .index
+            }
         }
     }
 
     func answered(_ id: RequestID, _ code: Int, bytes: Int, now: Instant) {
         guard let number = open.removeValue(forKey: id) else { return }
+
         update(number) { record in
-            (record.dnsCode, record.bytes, record.endedAt) = (code, bytes, now)
-            if record.isError { record.message = DNSResponseCode.name(of: code) }
+            record.dnsCode = code
+            record.bytes = bytes
+            record.endedAt = now
+            if record.isError {
+                record.message = DNSResponseCode.name(of: code)
+            }
         }
     }
 
-    func streams(_ id: RequestID, _ response: Response) { update(id) { $0.status = response.status.code } }
+    func streams(_ id: RequestID, _ response: Response) {
+        update(id) { $0.status = response.status.code }
+    }
 
     func ended(_ id: RequestID, _ wake: JournalWake, now: Instant) {
         guard let number = open.removeValue(forKey: id) else { return }
+
         update(number) { record in
             record.endedAt = now
-            if wake == .hangUp { record.wake = wake }
+            if wake == .hangUp {
+                record.wake = wake
+            }
+
             guard let parkedAt = record.parkedAt else { return }
+
             record.blockedFor = now - parkedAt
             record.wake = wake
         }
     }
 
     /// Records how long an agent has held the request. If several agents hold it in turn, the longest time counts.
-    func held(_ id: RequestID, for duration: Duration) { update(id) { $0.heldFor = max($0.heldFor, duration) } }
+    func held(_ id: RequestID, for duration: Duration) {
+        update(id) { $0.heldFor = max($0.heldFor, duration) }
+    }
 
-    func parked(_ id: RequestID, now: Instant) { update(id) { $0.parkedAt = now } }
+    func parked(_ id: RequestID, now: Instant) {
+        update(id) { $0.parkedAt = now }
+    }
 
     func woke(_ id: RequestID, _ wake: JournalWake, now: Instant) {
         update(id) { record in
             record.wake = wake
-            if let parkedAt = record.parkedAt { record.blockedFor = now - parkedAt }
+            if let parkedAt = record.parkedAt {
+                record.blockedFor = now - parkedAt
+            }
         }
     }
 
-    func met(_ id: RequestID, rule: String) { update(id) { $0.rule = rule } }
+    func met(_ id: RequestID, rule: String) {
+        update(id) { $0.rule = rule }
+    }
 
     /// Records that a request has read the data of a server that has applied this index.
     func read(_ id: RequestID, upTo index: UInt64, in datacenter: String, now: Instant) {
@@ -120,10 +195,14 @@ final class Journal {
     }
 
     func reached(_ index: UInt64, in datacenter: String, now: Instant) {
-        if capacity > 0 { indexes[datacenter, default: JournalIndexes()].add(index, at: now) }
+        if capacity > 0 {
+            indexes[datacenter, default: JournalIndexes()].add(index, at: now)
+        }
     }
 
-    func open(_ id: RequestID) -> JournalRecord? { open[id].flatMap(record) }
+    func open(_ id: RequestID) -> JournalRecord? {
+        open[id].flatMap(record)
+    }
 
     var inOrder: [JournalRecord] {
         guard records.count == capacity, capacity > 0 else { return records }
@@ -146,36 +225,54 @@ final class Journal {
         records = Array(inOrder.suffix(capacity))
         self.capacity = capacity
         base = records.first?.number ?? total + 1
-        if capacity == 0 { open = [:] }
+
+        if capacity == 0 {
+            open = [:]
+        }
     }
 
     /// Removes all records. New ones continue the numbering.
     func forget() {
-        (records, failures) = ([], [:])
+        records = []
+        failures = [:]
         base = total + 1
         open = [:]
     }
 
-    private func place(of number: UInt64) -> Int { Int((number - base) % UInt64(capacity)) }
+    private func place(of number: UInt64) -> Int {
+        Int((number - base) % UInt64(capacity))
+    }
 
     private func update(_ id: RequestID, _ change: (inout JournalRecord) -> Void) {
-        if let number = open[id] { update(number, change) }
+        if let number = open[id] {
+            update(number, change)
+        }
     }
 
     /// Does nothing if the record is no longer there.
     private func update(_ number: UInt64, _ change: (inout JournalRecord) -> Void) {
         guard number >= base else { return }
+
         let place = place(of: number)
         guard records.indices.contains(place), records[place].number == number else { return }
+
         let hadFailed = records[place].hasFailed
         change(&records[place])
-        if !hadFailed, records[place].hasFailed { failures[records[place].agent, default: 0] += 1 }
+
+        if !hadFailed, records[place].hasFailed {
+            failures[records[place].agent, default: 0] += 1
+        }
     }
 
     /// Caches the last fingerprint, because most clients use one token.
     private func mark(of secret: String) -> TokenMark {
-        if secret.isEmpty { return .none }
-        if lastToken.secret != secret { lastToken = (secret, TokenMark(secret)) }
+        if secret.isEmpty {
+            return .none
+        }
+        if lastToken.secret != secret {
+            lastToken = (secret, TokenMark(secret))
+        }
+
         return lastToken.mark
     }
 }
@@ -187,8 +284,13 @@ struct JournalIndexes {
 
     /// Ignores an index that is not above the last one: it comes from a replica or a restored state.
     mutating func add(_ index: UInt64, at now: Instant) {
-        if let last = reached.last, index <= last.index { return }
-        if reached.count == Self.most { reached.removeFirst(Self.most / 2) }
+        if let last = reached.last, index <= last.index {
+            return
+        }
+        if reached.count == Self.most {
+            reached.removeFirst(Self.most / 2)
+        }
+
         reached.append((index, now))
     }
 
@@ -205,11 +307,17 @@ struct JournalIndexes {
 
     /// Returns the first position whose index is at least this one.
     private func place(from index: UInt64) -> Int {
-        var (low, high) = (0, reached.count)
+        var low = 0
+        var high = reached.count
         while low < high {
             let middle = (low + high) / 2
-            if reached[middle].index < index { low = middle + 1 } else { high = middle }
+            if reached[middle].index < index {
+                low = middle + 1
+            } else {
+                high = middle
+            }
         }
+
         return low
     }
 }

@@ -109,21 +109,46 @@ extension JournalEntry: JSONWritable {
             json.member("query", query)
             json.member("consistency", options.consistency)
             json.member("cached", options.isCached)
-            if let index = options.index { json.member("index_sent", index) }
-            if let wait = options.wait { json.member("wait", wait) }
-            if let hash = options.hash { json.member("hash", hash) }
-            if let token { json.member("token", token) }
+
+            if let index = options.index {
+                json.member("index_sent", index)
+            }
+            if let wait = options.wait {
+                json.member("wait", wait)
+            }
+            if let hash = options.hash {
+                json.member("hash", hash)
+            }
+            if let token {
+                json.member("token", token)
+            }
+
             json.member("held_for", heldFor)
-            if let blockedFor { json.member("blocked_for", blockedFor) }
+            if let blockedFor {
+                json.member("blocked_for", blockedFor)
+            }
+
             json.member("wake", wake.rawValue)
             json.member("outdated_for", outdatedFor)
             json.member("why", why)
-            if let status { json.member("status", status) }
-            if let dnsStatus { json.member("dns_status", dnsStatus) }
-            if let indexGot { json.member("index_got", indexGot) }
+
+            if let status {
+                json.member("status", status)
+            }
+            if let dnsStatus {
+                json.member("dns_status", dnsStatus)
+            }
+            if let indexGot {
+                json.member("index_got", indexGot)
+            }
+
             json.member("bytes", bytes)
-            if let took { json.member("took", took) }
-            if let rule { json.member("rule", rule) }
+            if let took {
+                json.member("took", took)
+            }
+            if let rule {
+                json.member("rule", rule)
+            }
         }
     }
 }

@@ -38,12 +38,18 @@ extension JournalExpectation {
             try object.integer("at_most_per_second", in: range).map(Self.atMostPerSecond),
             try object.duration("no_index_older_than").map(Self.noIndexOlderThan),
         ].compactMap { $0 }
+
         guard found.count == 1 else {
-            if found.isEmpty { try object.finish() }
+            if found.isEmpty {
+                try object.finish()
+            }
+
             throw SettingError(
                 "pass exactly one of at_least, at_most, exactly, at_most_per_second and no_index_older_than",
-                field: object.path)
+                field: object.path
+            )
         }
+
         self = found[0]
     }
 
@@ -68,7 +74,9 @@ package struct JournalCheck: Hashable, Sendable {
         self.expectation = expectation
     }
 
-    init(json body: [UInt8]) throws(SettingError) { try self.init(StrictObject(body)) }
+    init(json body: [UInt8]) throws(SettingError) {
+        try self.init(StrictObject(body))
+    }
 
     fileprivate init(_ object: StrictObject) throws(SettingError) {
         var object = object
@@ -77,6 +85,7 @@ package struct JournalCheck: Hashable, Sendable {
                 try JournalMatch(json: json, at: object.field("match"))
             } ?? .all
         expectation = try JournalExpectation(taking: &object)
+
         try object.finish()
     }
 

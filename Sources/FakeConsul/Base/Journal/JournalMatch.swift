@@ -16,8 +16,12 @@ public struct JournalMatch: Hashable, Sendable {
     public var rule: String?
 
     public init(
-        _ request: RequestMatch = .all, statuses: ClosedRange<Int>? = nil, dnsStatus: String? = nil,
-        since: Instant? = nil, until: Instant? = nil, rule: String? = nil
+        _ request: RequestMatch = .all,
+        statuses: ClosedRange<Int>? = nil,
+        dnsStatus: String? = nil,
+        since: Instant? = nil,
+        until: Instant? = nil,
+        rule: String? = nil
     ) {
         self.request = request
         self.statuses = statuses
@@ -31,18 +35,36 @@ public struct JournalMatch: Hashable, Sendable {
     public static let all = JournalMatch()
 
     func matches(_ record: JournalRecord, agent: String) -> Bool {
-        if let since, record.at < since { return false }
-        if let until, record.at > until { return false }
-        if let statuses, !statuses.contains(record.status) { return false }
-        if let dnsStatus, record.dnsCode.map(DNSResponseCode.name) != dnsStatus { return false }
-        if let rule, record.rule != rule { return false }
-        if request == .all { return true }
+        if let since, record.at < since {
+            return false
+        }
+        if let until, record.at > until {
+            return false
+        }
+        if let statuses, !statuses.contains(record.status) {
+            return false
+        }
+        if let dnsStatus, record.dnsCode.map(DNSResponseCode.name) != dnsStatus {
+            return false
+        }
+        if let rule, record.rule != rule {
+            return false
+        }
+        if request == .all {
+            return true
+        }
+
         let path = Array(record.path.utf8)
         return request.matches(
             RequestFacts(
-                method: record.method.name, path: PercentEncoding.decodePath(path) ?? path,
-                query: QueryParameters.parse(record.query), agent: agent, client: record.client,
-                token: .mark(record.token)))
+                method: record.method.name,
+                path: PercentEncoding.decodePath(path) ?? path,
+                query: QueryParameters.parse(record.query),
+                agent: agent,
+                client: record.client,
+                token: .mark(record.token)
+            )
+        )
     }
 }
 
@@ -52,8 +74,11 @@ extension JournalMatch: JSONWritable {
         self.init(try RequestMatch(taking: &object))
         if let value = object.take("status") {
             dnsStatus = DNSResponseCode.allCases.map(\.name).first { $0 == value.text.uppercased() }
-            if dnsStatus == nil { statuses = try Self.statuses(value, at: object.field("status")) }
+            if dnsStatus == nil {
+                statuses = try Self.statuses(value, at: object.field("status"))
+            }
         }
+
         since = try object.time("since").map { Instant(nanoseconds: $0) }
         until = try object.time("until").map { Instant(nanoseconds: $0) }
         rule = try object.text("rule", upTo: 128)
@@ -65,20 +90,32 @@ extension JournalMatch: JSONWritable {
         try object.finish()
     }
 
-    private static func statuses(_ value: JSONValue, at path: String) throws(SettingError) -> ClosedRange<Int> {
+    private static func statuses(
+        _ value: JSONValue,
+        at path: String
+    ) throws(SettingError) -> ClosedRange<Int> {
         switch value {
-        case .number(let text): if let status = Int(text), (100...599).contains(status) { return status...status }
+        case .number(let text):
+            if let status = Int(text), (100...599).contains(status) {
+                return status...status
+            }
         case .string(let text):
             let digits = Array(text.utf8)
-            if digits.count == 3, digits[1...].elementsEqual("xx".utf8), let first = Int(text.prefix(1)),
+            if digits.count == 3,
+                digits[1...].elementsEqual("xx".utf8),
+                let first = Int(text.prefix(1)),
                 (1...5).contains(first)
             {
                 return first * 100...first * 100 + 99
             }
-        default: break
+        default:
+            break
         }
+
         throw SettingError(
-            #"must be a status such as 404, "5xx" or "NXDOMAIN", not \#(value.shownInErrors)"#, field: path)
+            #"must be a status such as 404, "5xx" or "NXDOMAIN", not \#(value.shownInErrors)"#,
+            field: path
+        )
     }
 
     func write(to json: inout JSONWriter) {
@@ -87,12 +124,25 @@ extension JournalMatch: JSONWritable {
             if let statuses {
                 json.key("status")
                 let first = statuses.lowerBound
-                if statuses.count == 1 { json.int(first) } else { json.string("\(first / 100)xx") }
+                if statuses.count == 1 {
+                    json.int(first)
+                } else {
+                    json.string("\(first / 100)xx")
+                }
             }
-            if let dnsStatus { json.member("status", dnsStatus) }
-            if let since { json.member("since", since) }
-            if let until { json.member("until", until) }
-            if let rule { json.member("rule", rule) }
+
+            if let dnsStatus {
+                json.member("status", dnsStatus)
+            }
+            if let since {
+                json.member("since", since)
+            }
+            if let until {
+                json.member("until", until)
+            }
+            if let rule {
+                json.member("rule", rule)
+            }
         }
     }
 }

@@ -2,7 +2,9 @@
 
 /// Searches and checks a journal. A reader serves one call.
 struct JournalReader {
-    struct AgentName { let name, datacenter: String }
+    struct AgentName {
+        let name, datacenter: String
+    }
 
     let journal: Journal
     let agents: [AgentName]
@@ -24,26 +26,34 @@ struct JournalReader {
         records(match).suffix(max(0, limit)).map(entry)
     }
 
-    func count(_ match: JournalMatch) -> Int { records(match).count }
+    func count(_ match: JournalMatch) -> Int {
+        records(match).count
+    }
 
     /// Checks the matching requests. The expectation does not hold if no request can match.
     func verify(_ check: JournalCheck) -> JournalVerdict {
-        do throws(SettingError) { try self.check(check.match) } catch {
+        do throws(SettingError) {
+            try self.check(check.match)
+        } catch {
             return JournalVerdict(holds: false, count: 0, reason: error.description, breaking: [])
         }
+
         let found = records(check.match)
         var isEnough = true
         var breaking: [JournalRecord]
         let reason: String
+
         switch check.expectation {
         case .atLeast(let least):
-            (isEnough, breaking) = (found.count >= least, [])
+            isEnough = found.count >= least
+            breaking = []
             reason = "\(found.count) requests, expected at least \(least)"
         case .atMost(let most):
             breaking = Array(found.dropFirst(most))
             reason = "\(found.count) requests, expected at most \(most)"
         case .exactly(let number):
-            (isEnough, breaking) = (found.count >= number, Array(found.dropFirst(number)))
+            isEnough = found.count >= number
+            breaking = Array(found.dropFirst(number))
             reason = "\(found.count) requests, expected exactly \(number)"
         case .atMostPerSecond(let most):
             let worst: Int
@@ -55,10 +65,17 @@ struct JournalReader {
             let words = "the oldest index was outdated for \(GoDuration.format(oldest))"
             reason = "\(words), expected at most \(GoDuration.format(limit))"
         }
-        if !isEnough { breaking = found }
+
+        if !isEnough {
+            breaking = found
+        }
+
         return JournalVerdict(
-            holds: isEnough && breaking.isEmpty, count: found.count, reason: reason,
-            breaking: breaking.prefix(JournalVerdict.maxBreakingEntries).map(entry))
+            holds: isEnough && breaking.isEmpty,
+            count: found.count,
+            reason: reason,
+            breaking: breaking.prefix(JournalVerdict.maxBreakingEntries).map(entry)
+        )
     }
 
     private func records(_ match: JournalMatch) -> [JournalRecord] {
@@ -66,28 +83,46 @@ struct JournalReader {
     }
 
     func name(of agent: Int) -> String {
-        if agents.indices.contains(agent) { return agents[agent].name }
+        if agents.indices.contains(agent) {
+            return agents[agent].name
+        }
         let place = agent - Self.firstInstance
         return instances.indices.contains(place) ? instances[place] : ""
     }
 
-    private func entry(_ record: JournalRecord) -> JournalEntry { JournalEntry(record, agent: name(of: record.agent)) }
+    private func entry(_ record: JournalRecord) -> JournalEntry {
+        JournalEntry(record, agent: name(of: record.agent))
+    }
 
     /// Returns the highest number of requests in any second, and the requests above the limit.
-    private static func busiestSecond(_ found: [JournalRecord], most: Int) -> (worst: Int, over: [JournalRecord]) {
-        var (first, worst) = (0, 0)
+    private static func busiestSecond(
+        _ found: [JournalRecord],
+        most: Int
+    ) -> (worst: Int, over: [JournalRecord]) {
+        var first = 0
+        var worst = 0
         var over: [JournalRecord] = []
         for (index, record) in found.enumerated() {
-            while found[first].at + .seconds(1) <= record.at { first += 1 }
+            while found[first].at + .seconds(1) <= record.at {
+                first += 1
+            }
+
             let count = index - first + 1
             worst = max(worst, count)
-            if count > most { over.append(record) }
+
+            if count > most {
+                over.append(record)
+            }
         }
+
         return (worst, over)
     }
 
     /// Returns the longest time for which an index in a request was outdated, and the requests above the limit.
-    private func behind(_ found: [JournalRecord], limit: Duration) -> (oldest: Duration, late: [JournalRecord]) {
+    private func behind(
+        _ found: [JournalRecord],
+        limit: Duration
+    ) -> (oldest: Duration, late: [JournalRecord]) {
         let news = newIndexTimes()
         var oldest = Duration.zero
         var late: [JournalRecord] = []
@@ -95,8 +130,11 @@ struct JournalReader {
             guard let outdatedSince = outdatedSince(record, news) else { continue }
             let age = record.at - outdatedSince
             oldest = max(oldest, age)
-            if age > limit { late.append(record) }
+            if age > limit {
+                late.append(record)
+            }
         }
+
         return (oldest, late)
     }
 
@@ -104,25 +142,33 @@ struct JournalReader {
     /// answer to the same query, or when the state reached the index that this request got at once.
     private func outdatedSince(_ record: JournalRecord, _ news: [String: JournalIndexes]) -> Instant? {
         var times: [Instant] = []
-        if let shown = news[Self.question(record)]?.firstTime(above: record.indexSent) { times.append(shown) }
-        if record.parkedAt == nil, record.indexGot > record.indexSent, agents.indices.contains(record.agent),
+        if let shown = news[Self.question(record)]?.firstTime(above: record.indexSent) {
+            times.append(shown)
+        }
+
+        if record.parkedAt == nil,
+            record.indexGot > record.indexSent,
+            agents.indices.contains(record.agent),
             let reached = journal.indexes[agents[record.agent].datacenter]?.time(of: record.indexGot)
         {
             times.append(reached)
         }
+
         return times.filter { $0 < record.at }.min()
     }
 
     /// Returns for each query the times at which its answers first had a higher index.
     private func newIndexTimes() -> [String: JournalIndexes] {
         var news: [String: JournalIndexes] = [:]
-        let answered = journal.records.filter { $0.indexGot > 0 && $0.endedAt != nil }.sorted {
-            ($0.endedAt ?? $0.at, $0.number) < ($1.endedAt ?? $1.at, $1.number)
-        }
+        let answered = journal.records
+            .filter { $0.indexGot > 0 && $0.endedAt != nil }
+            .sorted { ($0.endedAt ?? $0.at, $0.number) < ($1.endedAt ?? $1.at, $1.number) }
+
         for record in answered {
             guard let endedAt = record.endedAt else { continue }
             news[Self.question(record), default: JournalIndexes()].add(record.indexGot, at: endedAt)
         }
+
         return news
     }
 

@@ -68,8 +68,13 @@ extension JournalRecord {
 
     /// True if the request failed. A missing key or name is no failure, and neither is a client that hangs up.
     var isError: Bool {
-        if let dnsCode { return ![DNSResponseCode.noError, .nameError].map(\.rawValue).contains(dnsCode) }
-        if status == 0 { return endedAt != nil && wake != .hangUp }
+        if let dnsCode {
+            return ![DNSResponseCode.noError, .nameError].map(\.rawValue).contains(dnsCode)
+        }
+        if status == 0 {
+            return endedAt != nil && wake != .hangUp
+        }
+
         return isCut || status >= 400 && status != 404
     }
 
@@ -81,16 +86,25 @@ extension JournalRecord {
 
     var why: String {
         var reasons = message.isEmpty ? [] : [message]
-        if !rule.isEmpty { reasons.append("wire rule \(rule)") }
-        if heldFor > .zero { reasons.append("waited \(GoDuration.format(heldFor.rounded)) for a leader") }
+        if !rule.isEmpty {
+            reasons.append("wire rule \(rule)")
+        }
+        if heldFor > .zero {
+            reasons.append("waited \(GoDuration.format(heldFor.rounded)) for a leader")
+        }
         if parkedAt != nil, let end = wake.inWords {
             reasons.append("blocked for \(GoDuration.format(blockedFor.rounded)) until \(end)")
         }
-        if isOutdated { reasons.append("the data was \(GoDuration.format(outdatedFor.rounded)) old") }
-        if isCut { reasons.append("the connection broke within the answer") }
+        if isOutdated {
+            reasons.append("the data was \(GoDuration.format(outdatedFor.rounded)) old")
+        }
+        if isCut {
+            reasons.append("the connection broke within the answer")
+        }
         if isError, status == 0, dnsCode == nil, message.isEmpty {
             reasons.append(method == .dns ? "no answer" : "the connection broke")
         }
+
         return reasons.joined(separator: ", ")
     }
 }
@@ -110,7 +124,9 @@ extension JournalWake {
     }
 }
 
-extension Duration { fileprivate var rounded: Duration { .milliseconds(milliseconds) } }
+extension Duration {
+    fileprivate var rounded: Duration { .milliseconds(milliseconds) }
+}
 
 enum DNSResponseCode: Int, Sendable, CaseIterable {
     case noError = 0
@@ -124,5 +140,7 @@ enum DNSResponseCode: Int, Sendable, CaseIterable {
     var name: String { ["NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED"][rawValue] }
 
     /// Returns the name of any code. Resolvers outside the simulation can send others.
-    static func name(of code: Int) -> String { Self(rawValue: code)?.name ?? "RESERVED\(code)" }
+    static func name(of code: Int) -> String {
+        Self(rawValue: code)?.name ?? "RESERVED\(code)"
+    }
 }

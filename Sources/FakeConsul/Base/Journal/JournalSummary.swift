@@ -16,11 +16,15 @@ public struct JournalGroup: Sendable, Hashable {
     /// How long the client waited after these answers until it asked for the same again; nil if it never did.
     public let pauses: Pauses?
 
-    public struct Pauses: Sendable, Hashable { public let shortest, median, longest: Duration }
+    public struct Pauses: Sendable, Hashable {
+        public let shortest, median, longest: Duration
+    }
 }
 
 extension JournalReader {
-    private struct Kind: Hashable { let client, method, path: String }
+    private struct Kind: Hashable {
+        let client, method, path: String
+    }
 
     /// Returns the groups of the matching requests, those with the most requests first.
     func summary(_ match: JournalMatch) -> [JournalGroup] {
@@ -29,9 +33,21 @@ extension JournalReader {
         for record in journal.inOrder where match.matches(record, agent: name(of: record.agent)) {
             var shape = shapes[record.path] ?? PathShape.of(Redaction.path(record.path))
             shapes[record.path] = shape
-            if record.agent >= Self.firstInstance { shape = name(of: record.agent) + shape }
-            kinds[Kind(client: record.clientName, method: record.method.name, path: shape), default: []].append(record)
+
+            if record.agent >= Self.firstInstance {
+                shape = name(of: record.agent) + shape
+            }
+
+            kinds[
+                Kind(
+                    client: record.clientName,
+                    method: record.method.name,
+                    path: shape
+                ),
+                default: []
+            ].append(record)
         }
+
         return kinds.flatMap(Self.groups).sorted {
             ($1.count, $0.client, $0.path, $0.method, $0.status) < ($0.count, $1.client, $1.path, $1.method, $1.status)
         }
@@ -45,24 +61,36 @@ extension JournalReader {
             guard let next, let end = record.endedAt, next.at >= end else { continue }
             found[record.statusName]?.pauses.append(.milliseconds((next.at - end).milliseconds))
         }
+
         return found.map { status, group in
-            let first = group.records[0].at, last = group.records[group.records.count - 1].at
+            let first = group.records[0].at
+            let last = group.records[group.records.count - 1].at
             let minutes = Double((last - first).nanoseconds) / 60e9
             let pauses = group.pauses.sorted()
             return JournalGroup(
-                client: kind.client, method: kind.method, path: kind.path, status: status, count: group.records.count,
+                client: kind.client,
+                method: kind.method,
+                path: kind.path,
+                status: status,
+                count: group.records.count,
                 perMinute: minutes > 0 ? Double(group.records.count - 1) / minutes : nil,
                 pauses: pauses.isEmpty
                     ? nil
                     : JournalGroup.Pauses(
-                        shortest: pauses[0], median: pauses[pauses.count / 2], longest: pauses[pauses.count - 1]))
+                        shortest: pauses[0],
+                        median: pauses[pauses.count / 2],
+                        longest: pauses[pauses.count - 1]
+                    )
+            )
         }
     }
 }
 
 extension JournalRecord {
     fileprivate var statusName: String {
-        if status > 0 { return "\(status)" }
+        if status > 0 {
+            return "\(status)"
+        }
         return dnsCode.map(DNSResponseCode.name) ?? (endedAt == nil ? "waiting" : "no answer")
     }
 }
@@ -82,20 +110,28 @@ package enum PathShape {
     }
 
     private static func shape(_ part: Substring) -> String {
-        if UUIDText.isValid(String(part)) { return "*" }
+        if UUIDText.isValid(String(part)) {
+            return "*"
+        }
+
         var shape: [UInt8] = []
         var escaped = 0
         for byte in part.utf8 {
             // The digits of an escape such as %2F are no number.
-            if byte == UInt8(ascii: "%") { escaped = 3 }
+            if byte == UInt8(ascii: "%") {
+                escaped = 3
+            }
+
             let isDigit = (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(byte) && escaped == 0
             escaped = max(0, escaped - 1)
+
             if !isDigit {
                 shape.append(byte)
             } else if shape.last != UInt8(ascii: "*") {
                 shape.append(UInt8(ascii: "*"))
             }
         }
+
         return String(decoding: shape, as: UTF8.self)
     }
 }
@@ -108,7 +144,11 @@ extension JournalGroup: JSONWritable {
             json.member("path", path)
             json.member("status", status)
             json.member("count", count)
-            if let perMinute { json.member("per_minute", (perMinute * 10).rounded() / 10) }
+
+            if let perMinute {
+                json.member("per_minute", (perMinute * 10).rounded() / 10)
+            }
+
             if let pauses {
                 json.member("shortest_pause", pauses.shortest)
                 json.member("median_pause", pauses.median)

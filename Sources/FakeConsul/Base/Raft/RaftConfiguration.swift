@@ -6,10 +6,19 @@ struct ServerID: QuicklyHashed, Comparable, Sendable, CustomStringConvertible {
     /// Computed once, because every message and timer looks up its server.
     let digest: UInt64
 
-    init(_ name: String) { (self.name, digest) = (name, FNV1a.hash(name)) }
+    init(_ name: String) {
+        self.name = name
+        digest = FNV1a.hash(name)
+    }
 
-    static func == (a: ServerID, b: ServerID) -> Bool { a.digest == b.digest && a.name == b.name }
-    static func < (a: ServerID, b: ServerID) -> Bool { a.name < b.name }
+    static func == (a: ServerID, b: ServerID) -> Bool {
+        a.digest == b.digest && a.name == b.name
+    }
+
+    static func < (a: ServerID, b: ServerID) -> Bool {
+        a.name < b.name
+    }
+
     var description: String { name }
 }
 
@@ -36,8 +45,14 @@ struct RaftConfiguration: Equatable, Sendable {
     /// The number of votes needed to elect a leader or to commit an entry.
     var quorum: Int { servers.count { $0.suffrage == .voter } / 2 + 1 }
 
-    func server(_ id: ServerID) -> RaftServer? { servers.first { $0.id == id } }
-    func contains(_ id: ServerID) -> Bool { servers.indices.contains { servers[$0].id == id } }
+    func server(_ id: ServerID) -> RaftServer? {
+        servers.first { $0.id == id }
+    }
+
+    func contains(_ id: ServerID) -> Bool {
+        servers.indices.contains { servers[$0].id == id }
+    }
+
     func hasVote(_ id: ServerID) -> Bool {
         servers.indices.contains { servers[$0].id == id && servers[$0].suffrage == .voter }
     }
@@ -61,20 +76,31 @@ extension RaftConfiguration {
     func applying(_ change: MembershipChange) throws(RaftError) -> RaftConfiguration {
         var next = self
         switch change {
-        case .addVoter(let id, let address): next.put(RaftServer(suffrage: .voter, id: id, address: address))
-        case .addNonvoter(let id, let address): next.put(RaftServer(suffrage: .nonvoter, id: id, address: address))
+        case .addVoter(let id, let address):
+            next.put(RaftServer(suffrage: .voter, id: id, address: address))
+        case .addNonvoter(let id, let address):
+            next.put(RaftServer(suffrage: .nonvoter, id: id, address: address))
         case .demoteVoter(let id):
-            if let position = servers.firstIndex(where: { $0.id == id }) { next.servers[position].suffrage = .nonvoter }
-        case .remove(let id): next.servers.removeAll { $0.id == id }
+            if let position = servers.firstIndex(where: { $0.id == id }) {
+                next.servers[position].suffrage = .nonvoter
+            }
+        case .remove(let id):
+            next.servers.removeAll { $0.id == id }
         }
+
         try next.validate()
         return next
     }
 
     private mutating func put(_ server: RaftServer) {
-        guard let position = servers.firstIndex(where: { $0.id == server.id }) else { return servers.append(server) }
+        guard let position = servers.firstIndex(where: { $0.id == server.id }) else {
+            return servers.append(server)
+        }
+
         servers[position].address = server.address
-        if server.suffrage == .voter { servers[position].suffrage = .voter }
+        if server.suffrage == .voter {
+            servers[position].suffrage = .voter
+        }
     }
 
     /// Rejects a configuration with which no cluster can run.
@@ -82,19 +108,28 @@ extension RaftConfiguration {
         var ids: Set<ServerID> = []
         var addresses: Set<String> = []
         for server in servers {
-            if server.id.name.isEmpty { throw RaftError("empty ID in configuration: \(goDescription)") }
-            if server.address.isEmpty { throw RaftError("empty address in configuration: \(server.goDescription)") }
-            if !ids.insert(server.id).inserted { throw RaftError("found duplicate ID in configuration: \(server.id)") }
+            if server.id.name.isEmpty {
+                throw RaftError("empty ID in configuration: \(goDescription)")
+            }
+            if server.address.isEmpty {
+                throw RaftError("empty address in configuration: \(server.goDescription)")
+            }
+            if !ids.insert(server.id).inserted {
+                throw RaftError("found duplicate ID in configuration: \(server.id)")
+            }
             if !addresses.insert(server.address).inserted {
                 throw RaftError("found duplicate address in configuration: \(server.address)")
             }
         }
+
         if !servers.contains(where: { $0.suffrage == .voter }) {
             throw RaftError("need at least one voter in configuration: \(goDescription)")
         }
     }
 
-    private var goDescription: String { "{[" + servers.map(\.goDescription).joined(separator: " ") + "]}" }
+    private var goDescription: String {
+        "{[" + servers.map(\.goDescription).joined(separator: " ") + "]}"
+    }
 }
 
 extension RaftServer {
@@ -118,11 +153,16 @@ struct RaftMembership: Sendable {
     /// Finds the members in a log: those of its snapshot, and the changes since.
     init(of log: RaftLog<some Sendable>) {
         if let mark = log.snapshot {
-            (latest, latestIndex) = (mark.configuration, mark.configurationIndex)
-            (committed, committedIndex) = (latest, latestIndex)
+            latest = mark.configuration
+            latestIndex = mark.configurationIndex
+            committed = latest
+            committedIndex = latestIndex
         }
+
         for entry in log.heldEntries where entry.index > log.snapshotIndex {
-            if case .configuration(let configuration) = entry.kind { appended(configuration, at: entry.index) }
+            if case .configuration(let configuration) = entry.kind {
+                appended(configuration, at: entry.index)
+            }
         }
     }
 
@@ -152,7 +192,10 @@ struct RaftMembership: Sendable {
 /// The reason why a node rejected or failed a request, with the texts of hashicorp/raft.
 struct RaftError: Error, Equatable, Sendable {
     let message: String
-    init(_ message: String) { self.message = message }
+
+    init(_ message: String) {
+        self.message = message
+    }
 
     static let enqueueTimeout = RaftError("timed out enqueuing operation")
     static let notLeader = RaftError("node is not the leader")

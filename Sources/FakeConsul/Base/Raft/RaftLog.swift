@@ -17,33 +17,50 @@ struct RaftLog<Command: Sendable>: Sendable {
 
     /// Returns the term of an entry, or nil if it is no longer known. The term at the snapshot's index is always known.
     func term(at index: LogIndex) -> Term? {
-        if index == 0 { return 0 }
-        if let snapshot, snapshot.index == index { return snapshot.term }
+        if index == 0 {
+            return 0
+        }
+        if let snapshot, snapshot.index == index {
+            return snapshot.term
+        }
+
         return holds(index) ? entries[Int(index - firstIndex)].term : nil
     }
 
-    subscript(index: LogIndex) -> LogEntry<Command>? { holds(index) ? entries[Int(index - firstIndex)] : nil }
+    subscript(index: LogIndex) -> LogEntry<Command>? {
+        holds(index) ? entries[Int(index - firstIndex)] : nil
+    }
 
     /// The entries of a range, which must all be held.
     subscript(range: ClosedRange<LogIndex>) -> ArraySlice<LogEntry<Command>> {
         precondition(
-            holds(range.lowerBound) && holds(range.upperBound), "log \(firstIndex)–\(lastIndex) lacks \(range)")
+            holds(range.lowerBound) && holds(range.upperBound),
+            "log \(firstIndex)–\(lastIndex) lacks \(range)"
+        )
         return entries[Int(range.lowerBound - firstIndex)...Int(range.upperBound - firstIndex)]
     }
 
     /// Returns the index of the last entry that was proposed at or before a time.
     func lastIndex(by time: Instant) -> LogIndex {
-        var (found, end) = (0, entries.count)
+        var found = 0
+        var end = entries.count
         while found < end {
             let middle = (found + end) / 2
-            if entries[middle].proposedAt <= time { found = middle + 1 } else { end = middle }
+            if entries[middle].proposedAt <= time {
+                found = middle + 1
+            } else {
+                end = middle
+            }
         }
+
         return firstIndex + LogIndex(found) - 1
     }
 
     var heldEntries: ArraySlice<LogEntry<Command>> { entries[...] }
 
-    private func holds(_ index: LogIndex) -> Bool { index >= firstIndex && index <= lastIndex }
+    private func holds(_ index: LogIndex) -> Bool {
+        index >= firstIndex && index <= lastIndex
+    }
 
     mutating func append(_ entry: LogEntry<Command>) {
         precondition(entry.index == lastIndex + 1, "entry \(entry.index) appended after \(lastIndex)")
@@ -57,11 +74,16 @@ struct RaftLog<Command: Sendable>: Sendable {
 
     /// Records a snapshot of the log's own state, and removes the entries that it covers, except the last few.
     mutating func compact(to mark: SnapshotMark, trailing: UInt64) {
-        precondition(mark.index <= lastIndex, "a snapshot at \(mark.index) of a log that ends at \(lastIndex)")
+        precondition(
+            mark.index <= lastIndex,
+            "a snapshot at \(mark.index) of a log that ends at \(lastIndex)"
+        )
+
         snapshot = mark
         let last = lastIndex
         let removable = min(mark.index, last > trailing ? last - trailing : 0)
         guard removable >= firstIndex else { return }
+
         entries.removeFirst(Int(removable - firstIndex) + 1)
         firstIndex = removable + 1
     }

@@ -109,7 +109,9 @@ enum RaftTimer: QuicklyHashed, Sendable {
     }
 }
 
-struct VerificationID: Hashable, Sendable { let number: UInt64 }
+struct VerificationID: Hashable, Sendable {
+    let number: UInt64
+}
 
 /// An action that a node leaves to its owner. The owner must carry out all actions in order, and before it gives the
 /// node the next fact.

@@ -5,12 +5,17 @@ extension RaftNode {
         guard request.term >= term else {
             return reply(to: request, from: sender, isAccepted: false, index: request.previousIndex)
         }
-        if request.term > term || role != .follower { becomeFollower(in: request.term) }
+
+        if request.term > term || role != .follower {
+            becomeFollower(in: request.term)
+        }
+
         setLeader(sender)
 
         guard agrees(at: request.previousIndex, term: request.previousTerm), store(request.entries) else {
             return reply(to: request, from: sender, isAccepted: false, index: request.previousIndex)
         }
+
         let agreed = request.previousIndex + LogIndex(request.entries.count)
         commit(upTo: min(request.commitIndex, agreed))
         lastContact = now
@@ -20,7 +25,9 @@ extension RaftNode {
     /// Returns true if the log agrees with the leader's up to the index. Committed entries agree with every leader's
     /// log.
     private func agrees(at index: LogIndex, term: Term) -> Bool {
-        if index == 0 || index < log.firstIndex && index <= commitIndex { return true }
+        if index == 0 || index < log.firstIndex && index <= commitIndex {
+            return true
+        }
         return log.term(at: index) == term
     }
 
@@ -30,35 +37,54 @@ extension RaftNode {
     ///   disk fails.
     private mutating func store(_ entries: [LogEntry<Command>]) -> Bool {
         guard let new = entries.firstIndex(where: { isNew($0) }) else { return true }
-        if diskFailure != nil { return false }
+
+        if diskFailure != nil {
+            return false
+        }
+
         let first = entries[new].index
         guard first > commitIndex else { return false }
+
         if first <= log.lastIndex {
             log.truncate(from: first)
             membership.truncated(from: first)
             effects.append(.truncate(from: first))
         }
+
         for entry in entries[new...] {
             log.append(entry)
             if case .configuration(let configuration) = entry.kind {
                 membership.appended(configuration, at: entry.index)
             }
         }
+
         effects.append(.persistEntries(first...log.lastIndex))
         return true
     }
 
     private func isNew(_ entry: LogEntry<Command>) -> Bool {
-        if entry.index < log.firstIndex && entry.index <= commitIndex { return false }
+        if entry.index < log.firstIndex && entry.index <= commitIndex {
+            return false
+        }
         return log.term(at: entry.index) != entry.term
     }
 
     private mutating func reply(
-        to request: AppendEntries<Command>, from leader: ServerID, isAccepted: Bool, index: LogIndex
+        to request: AppendEntries<Command>,
+        from leader: ServerID,
+        isAccepted: Bool,
+        index: LogIndex
     ) {
         let reply = AppendReply(
-            term: term, sequence: request.sequence, isHeartbeat: request.isHeartbeat, isAccepted: isAccepted,
-            index: index, lastIndex: log.lastIndex, commitIndex: commitIndex)
+            term: term,
+            sequence: request.sequence,
+            isHeartbeat: request.isHeartbeat,
+            isAccepted: isAccepted,
+            index: index,
+            lastIndex: log.lastIndex,
+            commitIndex: commitIndex
+        )
+
         effects.append(.send(.appendReply(reply), to: leader))
     }
 
@@ -83,18 +109,25 @@ extension RaftNode {
     ///
     /// The owner must keep the snapshot as long as `log.snapshot` refers to it, because it is sent to followers that
     /// lag too far behind.
-    @discardableResult mutating func compact(upTo index: LogIndex) throws(RaftError) -> SnapshotMark {
+    @discardableResult
+    mutating func compact(upTo index: LogIndex) throws(RaftError) -> SnapshotMark {
         guard index > log.snapshotIndex, index <= commitIndex, let term = log.term(at: index) else {
             throw .nothingNewToSnapshot
         }
         guard index >= membership.committedIndex else {
             throw RaftError(
                 "cannot take snapshot now, wait until the configuration entry at \(membership.committedIndex) "
-                    + "has been applied (have applied \(index))")
+                    + "has been applied (have applied \(index))"
+            )
         }
+
         let mark = SnapshotMark(
-            index: index, term: term, configuration: membership.committed, configurationIndex: membership.committedIndex
+            index: index,
+            term: term,
+            configuration: membership.committed,
+            configurationIndex: membership.committedIndex
         )
+
         log.compact(to: mark, trailing: timings.trailingLogs)
         effects.append(.persistSnapshot(mark))
         return mark
@@ -108,19 +141,29 @@ extension RaftNode {
     /// the restore may be lost.
     ///
     /// - Parameter index: The index at which the snapshot was taken.
-    @discardableResult mutating func restoreUserSnapshot(takenAt index: LogIndex) throws(RaftError) -> LogIndex {
+    @discardableResult
+    mutating func restoreUserSnapshot(takenAt index: LogIndex) throws(RaftError) -> LogIndex {
         try checkProposals()
         guard membership.isStable else {
             throw RaftError(
                 "cannot restore snapshot now, wait until the configuration entry at \(membership.latestIndex) "
-                    + "has been applied (have applied \(membership.committedIndex))")
+                    + "has been applied (have applied \(membership.committedIndex))"
+            )
         }
+
         let highest = max(index, log.lastIndex)
-        guard highest < LogIndex.max - 1 else { throw RaftError("snapshot index \(index) is out of range") }
+        guard highest < LogIndex.max - 1 else {
+            throw RaftError("snapshot index \(index) is out of range")
+        }
+
         failProposals(.abortedByRestore)
         let mark = SnapshotMark(
-            index: highest + 1, term: term, configuration: membership.latest, configurationIndex: membership.latestIndex
+            index: highest + 1,
+            term: term,
+            configuration: membership.latest,
+            configurationIndex: membership.latestIndex
         )
+
         log.reset(to: mark)
         commitIndex = mark.index
         effects.append(.persistSnapshot(mark))
@@ -140,15 +183,29 @@ extension RaftNode {
     mutating func received(_ request: InstallSnapshot, from sender: ServerID) {
         func reply(_ isInstalled: Bool) {
             let reply = SnapshotReply(
-                term: term, sequence: request.sequence, isInstalled: isInstalled, index: request.mark.index)
+                term: term,
+                sequence: request.sequence,
+                isInstalled: isInstalled,
+                index: request.mark.index
+            )
+
             effects.append(.send(.snapshotReply(reply), to: sender))
         }
+
         guard request.term >= term else { return reply(false) }
-        if request.term > term || role != .follower { becomeFollower(in: request.term) }
+
+        if request.term > term || role != .follower {
+            becomeFollower(in: request.term)
+        }
+
         setLeader(sender)
         lastContact = now
+
         // A late or duplicate snapshot would reset the state to an earlier one.
-        if request.mark.index > commitIndex { install(request.mark) }
+        if request.mark.index > commitIndex {
+            install(request.mark)
+        }
+
         reply(true)
     }
 

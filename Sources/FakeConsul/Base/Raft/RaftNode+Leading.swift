@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: MIT
 
 extension RaftNode {
-    func position(of follower: ServerID) -> Int? { followers.firstIndex { $0.id == follower } }
+    func position(of follower: ServerID) -> Int? {
+        followers.firstIndex { $0.id == follower }
+    }
 
     mutating func becomeLeader() {
         disarm(.electionTimeout)
@@ -14,7 +16,11 @@ extension RaftNode {
         effects.append(.became(.leader, term: term))
         setLeader(id)
         alignFollowers()
-        if diskFailure != nil { return stepDown() }
+
+        if diskFailure != nil {
+            return stepDown()
+        }
+
         append(.noop)
         armLeaseIfNeeded(after: timings.leaderLeaseTimeout)
     }
@@ -22,7 +28,10 @@ extension RaftNode {
     /// Starts and stops replication to match the members of the latest configuration.
     mutating func alignFollowers() {
         let members = membership.latest
-        for follower in followers where !members.contains(follower.id) { dropFollower(follower.id) }
+        for follower in followers where !members.contains(follower.id) {
+            dropFollower(follower.id)
+        }
+
         for server in members.servers where server.id != id {
             if let position = position(of: server.id) {
                 followers[position].hasVote = server.suffrage == .voter
@@ -31,14 +40,19 @@ extension RaftNode {
                 arm(.heartbeat(to: server.id), after: spread(timings.heartbeatInterval))
             }
         }
+
         isAlone = followers.isEmpty && members.hasVote(id)
     }
 
     /// Sends a follower the whole log again, because it has lost its own.
     mutating func restartReplication(to follower: ServerID) {
-        guard isLeader, let position = position(of: follower), let server = membership.latest.server(follower) else {
+        guard isLeader,
+            let position = position(of: follower),
+            let server = membership.latest.server(follower)
+        else {
             return
         }
+
         followers[position] = FollowerProgress(server, next: log.lastIndex + 1, at: now)
         deadlines[.replication(to: follower)] = nil
         replicate(to: position)
@@ -46,22 +60,37 @@ extension RaftNode {
 
     private mutating func dropFollower(_ follower: ServerID) {
         guard let position = position(of: follower) else { return }
+
         disarm(.heartbeat(to: follower))
         disarm(.replication(to: follower))
-        if followers[position].isResting { effects.append(.endRest(with: follower)) }
+
+        if followers[position].isResting {
+            effects.append(.endRest(with: follower))
+        }
+
         followers.remove(at: position)
     }
 
     /// Commits the entries that a quorum holds, once they include an entry of the leader's own term.
     mutating func advanceCommit() {
-        if commitIndex == log.lastIndex { return }
+        if commitIndex == log.lastIndex {
+            return
+        }
+
         let held = indexHeldByQuorum()
         guard held > commitIndex, held >= firstOwnIndex else { return }
+
         let hadChange = !membership.isStable
         commit(upTo: held)
-        for position in followers.indices { armReplicationIfNeeded(position) }
+
+        for position in followers.indices {
+            armReplicationIfNeeded(position)
+        }
+
         // A leader that has removed itself or its vote steps down after the change is committed.
-        if hadChange, membership.isStable, !membership.latest.hasVote(id) { stepDown() }
+        if hadChange, membership.isStable, !membership.latest.hasVote(id) {
+            stepDown()
+        }
     }
 
     private func indexHeldByQuorum() -> LogIndex {
@@ -70,8 +99,11 @@ extension RaftNode {
         var held: LogIndex = own >= quorum ? log.lastIndex : 0
         for position in followers.indices where followers[position].match > held {
             let match = followers[position].match
-            if own + followers.count(where: { $0.hasVote && $0.match >= match }) >= quorum { held = match }
+            if own + followers.count(where: { $0.hasVote && $0.match >= match }) >= quorum {
+                held = match
+            }
         }
+
         return held
     }
 
@@ -88,6 +120,7 @@ extension RaftNode {
 
     mutating func leaderLeaseFired() {
         guard isLeader else { return }
+
         var contacted = membership.latest.hasVote(id) ? 1 : 0
         var longest = Duration.zero
         for follower in followers where follower.hasVote {
@@ -96,6 +129,7 @@ extension RaftNode {
             contacted += 1
             longest = max(longest, silence)
         }
+
         guard contacted >= membership.latest.quorum else { return stepDown() }
         // Check again when the oldest of these contacts expires, but not in a tight loop.
         let delay = max(timings.leaderLeaseTimeout - longest, .milliseconds(10))
@@ -114,11 +148,21 @@ extension RaftNode {
         // is.
         lastContact = now
         disarm(.leaderLease)
-        for follower in followers { dropFollower(follower.id) }
+
+        for follower in followers {
+            dropFollower(follower.id)
+        }
+
         failProposals(.leadershipLost)
-        for verification in verifications { effects.append(.leaderNotVerified(verification.id, error)) }
+        for verification in verifications {
+            effects.append(.leaderNotVerified(verification.id, error))
+        }
+
         verifications = []
-        if transfer != nil { endTransfer(nil) }
+        if transfer != nil {
+            endTransfer(nil)
+        }
+
         isAlone = false
         firstOwnIndex = log.lastIndex + 1
     }
@@ -126,7 +170,9 @@ extension RaftNode {
     /// Fails the entries that were appended in this term and are not committed yet.
     mutating func failProposals(_ error: RaftError) {
         let first = max(commitIndex + 1, firstOwnIndex)
-        if first <= log.lastIndex { effects.append(.failProposals(first...log.lastIndex, error)) }
+        if first <= log.lastIndex {
+            effects.append(.failProposals(first...log.lastIndex, error))
+        }
     }
 }
 
@@ -142,25 +188,36 @@ extension RaftNode {
     ///
     /// - Parameter target: The new leader, or nil for the voter with the most of the log.
     mutating func transferLeadership(to target: ServerID? = nil) throws(RaftError) {
-        if target == id { throw .transferToItself }
+        if target == id {
+            throw .transferToItself
+        }
+
         try checkProposals()
         let mostCurrent = followers.filter(\.hasVote).max { $0.match < $1.match }
         guard let chosen = target ?? mostCurrent?.id else { throw .noPeer }
         guard let position = position(of: chosen) else {
             throw RaftError("cannot find replication state for \(chosen)")
         }
+
         transfer = LeadershipTransfer(target: chosen)
         arm(.leadershipTransfer, after: timings.electionTimeout)
         continueTransfer(to: chosen)
         let follower = followers[position]
-        if follower.match < log.lastIndex, follower.failures == 0, !follower.isAwaiting { replicate(to: position) }
+
+        if follower.match < log.lastIndex, follower.failures == 0, !follower.isAwaiting {
+            replicate(to: position)
+        }
     }
 
     /// Tells the target to start an election once it has the whole log.
     mutating func continueTransfer(to follower: ServerID) {
-        guard transfer == LeadershipTransfer(target: follower), let position = position(of: follower),
+        guard transfer == LeadershipTransfer(target: follower),
+            let position = position(of: follower),
             followers[position].match == log.lastIndex
-        else { return }
+        else {
+            return
+        }
+
         transfer?.isTold = true
         effects.append(.send(.timeoutNow(term: term), to: follower))
     }
@@ -179,7 +236,13 @@ extension RaftNode {
     }
 
     mutating func receivedTimeoutNowReply(in leaderTerm: Term, from sender: ServerID) {
-        guard isLeader, leaderTerm == term, transfer == LeadershipTransfer(target: sender, isTold: true) else { return }
+        guard isLeader,
+            leaderTerm == term,
+            transfer == LeadershipTransfer(target: sender, isTold: true)
+        else {
+            return
+        }
+
         endTransfer(nil)
     }
 

@@ -12,7 +12,8 @@ extension RaftNode {
     ///
     /// Register the caller under the returned index before carrying out the effects, because a lone server applies the
     /// command at once.
-    @discardableResult mutating func propose(_ command: Command) throws(RaftError) -> LogIndex {
+    @discardableResult
+    mutating func propose(_ command: Command) throws(RaftError) -> LogIndex {
         try checkProposals()
         try checkDisk()
         append(.command(command))
@@ -20,22 +21,32 @@ extension RaftNode {
     }
 
     /// Appends several commands as one batch.
-    @discardableResult mutating func propose(contentsOf commands: [Command]) throws(RaftError) -> ClosedRange<LogIndex>?
-    {
+    @discardableResult
+    mutating func propose(contentsOf commands: [Command]) throws(RaftError) -> ClosedRange<LogIndex>? {
         try checkProposals()
         guard !commands.isEmpty else { return nil }
+
         try checkDisk()
         let first = log.lastIndex + 1
         for command in commands {
             let index = log.lastIndex + 1
-            log.append(LogEntry(index: index, term: term, proposedAt: now + clockError, kind: .command(command)))
+            log.append(
+                LogEntry(
+                    index: index,
+                    term: term,
+                    proposedAt: now + clockError,
+                    kind: .command(command)
+                )
+            )
         }
+
         appended(from: first)
         return first...log.lastIndex
     }
 
     /// Appends an entry without a command. Once it is applied, all earlier proposals have been applied, too.
-    @discardableResult mutating func proposeBarrier() throws(RaftError) -> LogIndex {
+    @discardableResult
+    mutating func proposeBarrier() throws(RaftError) -> LogIndex {
         try checkProposals()
         try checkDisk()
         append(.barrier)
@@ -46,13 +57,18 @@ extension RaftNode {
     /// reports the result.
     mutating func verifyLeader() throws(RaftError) -> VerificationID {
         guard isLeader else { throw .notLeader }
+
         lastVerification += 1
         let request = VerificationID(number: lastVerification)
         verifications.append(PendingVerification(id: request, after: sequence))
         settleVerifications()
+
         if !verifications.isEmpty {
-            for follower in followers where follower.hasVote { sendHeartbeat(to: follower.id) }
+            for follower in followers where follower.hasVote {
+                sendHeartbeat(to: follower.id)
+            }
         }
+
         return request
     }
 
@@ -65,7 +81,9 @@ extension RaftNode {
 
     func checkProposals() throws(RaftError) {
         guard isLeader else { throw .notLeader }
-        if transfer != nil { throw .leadershipTransferInProgress }
+        if transfer != nil {
+            throw .leadershipTransferInProgress
+        }
     }
 
     mutating func append(_ kind: LogEntry<Command>.Kind) {
@@ -77,7 +95,10 @@ extension RaftNode {
     private mutating func appended(from first: LogIndex) {
         effects.append(.persistEntries(first...log.lastIndex))
         // A shortcut for a lone server, because it is the most common cluster and every write comes through here.
-        if isAlone { return commit(upTo: log.lastIndex) }
+        if isAlone {
+            return commit(upTo: log.lastIndex)
+        }
+
         replicateToAll()
         advanceCommit()
     }
@@ -88,38 +109,51 @@ extension RaftNode {
     /// Completes the verifications that a quorum has confirmed.
     mutating func settleVerifications() {
         guard isVerifying else { return }
+
         let quorum = membership.latest.quorum
         let own = membership.latest.hasVote(id) ? 1 : 0
         verifications.removeAll { verification in
             let confirmed = own + followers.count { $0.hasVote && $0.acknowledged > verification.after }
-            if confirmed >= quorum { effects.append(.leaderVerified(verification.id)) }
+            if confirmed >= quorum {
+                effects.append(.leaderVerified(verification.id))
+            }
             return confirmed >= quorum
         }
     }
 
     /// True if members can be changed now. The previous change must be committed, and so must an entry of this leader's
     /// term.
-    var canChangeMembership: Bool { isLeader && transfer == nil && membership.isStable && commitIndex >= firstOwnIndex }
+    var canChangeMembership: Bool {
+        isLeader && transfer == nil && membership.isStable && commitIndex >= firstOwnIndex
+    }
 
     /// Appends a changed configuration, which takes effect at once (raft thesis §4.1).
-    @discardableResult mutating func changeMembership(_ change: MembershipChange) throws(RaftError) -> LogIndex {
+    @discardableResult
+    mutating func changeMembership(_ change: MembershipChange) throws(RaftError) -> LogIndex {
         try checkProposals()
         guard canChangeMembership else { throw .membershipChangeInProgress }
+
         let next = try membership.latest.applying(change)
         try checkDisk()
         let index = log.lastIndex + 1
         log.append(LogEntry(index: index, term: term, proposedAt: now, kind: .configuration(next)))
         effects.append(.persistEntries(index...index))
+
         // Removed members get the change, too, so that they stop standing for election.
         replicateToAll()
         membership.appended(next, at: index)
         alignFollowers()
-        for position in followers.indices where !followers[position].isAwaiting { replicate(to: position) }
+
+        for position in followers.indices where !followers[position].isAwaiting {
+            replicate(to: position)
+        }
+
         advanceCommit()
         if isLeader {
             settleVerifications()
             armLeaseIfNeeded(after: timings.leaderLeaseTimeout)
         }
+
         return index
     }
 }

@@ -22,12 +22,22 @@ extension RaftNode {
         guard follower.next >= log.firstIndex, let previousTerm = log.term(at: follower.next - 1) else {
             return sendSnapshot(to: position)
         }
+
         let last = min(log.lastIndex, follower.next + timings.maxAppendEntries - 1)
         let request = AppendEntries<Command>(
-            term: term, sequence: sequence, isHeartbeat: false, previousIndex: follower.next - 1,
-            previousTerm: previousTerm, entries: follower.next <= last ? Array(log[follower.next...last]) : [],
-            commitIndex: commitIndex)
-        if follower.isPipelining { followers[position].next = last + 1 }
+            term: term,
+            sequence: sequence,
+            isHeartbeat: false,
+            previousIndex: follower.next - 1,
+            previousTerm: previousTerm,
+            entries: follower.next <= last ? Array(log[follower.next...last]) : [],
+            commitIndex: commitIndex
+        )
+
+        if follower.isPipelining {
+            followers[position].next = last + 1
+        }
+
         effects.append(.send(.appendEntries(request), to: follower.id))
     }
 
@@ -36,12 +46,19 @@ extension RaftNode {
         let follower = followers[position]
         guard follower.lags(behind: log.lastIndex, committed: commitIndex),
             deadlines[.replication(to: follower.id)] == nil
-        else { return }
+        else {
+            return
+        }
+
         // Slow down while there are no replies. A follower that answers again is served at once.
         var base = timings.commitTimeout
         if follower.unanswered > 0 {
-            base = min(base * (1 << min(follower.unanswered, 10)), max(timings.heartbeatTimeout / 2, base))
+            base = min(
+                base * (1 << min(follower.unanswered, 10)),
+                max(timings.heartbeatTimeout / 2, base)
+            )
         }
+
         let delay = spread(base)
         arm(.replication(to: follower.id), after: delay + RaftTimings.backoff(after: follower.failures))
     }
@@ -49,7 +66,9 @@ extension RaftNode {
     mutating func replicationFired(to target: ServerID) {
         guard isLeader, let position = position(of: target) else { return }
         guard followers[position].lags(behind: log.lastIndex, committed: commitIndex) else { return }
-        if followers[position].isAwaiting { followers[position].unanswered += 1 }
+        if followers[position].isAwaiting {
+            followers[position].unanswered += 1
+        }
         replicate(to: position)
     }
 
@@ -62,8 +81,15 @@ extension RaftNode {
     mutating func sendHeartbeat(to target: ServerID) {
         sequence += 1
         let request = AppendEntries<Command>(
-            term: term, sequence: sequence, isHeartbeat: true, previousIndex: 0, previousTerm: 0, entries: [],
-            commitIndex: 0)
+            term: term,
+            sequence: sequence,
+            isHeartbeat: true,
+            previousIndex: 0,
+            previousTerm: 0,
+            entries: [],
+            commitIndex: 0
+        )
+
         effects.append(.send(.appendEntries(request), to: target))
     }
 
@@ -71,16 +97,23 @@ extension RaftNode {
     /// the follower is known to hold.
     mutating func appendRefused(by target: ServerID, isHeartbeat: Bool) {
         guard let position = position(of: target) else { return }
+
         if isHeartbeat {
             followers[position].heartbeatFailures += 1
             let pause = RaftTimings.backoff(
-                after: followers[position].heartbeatFailures, atMost: timings.heartbeatTimeout / 2)
+                after: followers[position].heartbeatFailures,
+                atMost: timings.heartbeatTimeout / 2
+            )
             arm(.heartbeat(to: target), after: pause + spread(timings.heartbeatInterval))
         } else if followers[position].isAwaiting {
             // If several messages were in transit, count only one failure.
             followers[position].failures += 1
             followers[position].isAwaiting = false
-            if followers[position].isPipelining { followers[position].next = followers[position].match + 1 }
+
+            if followers[position].isPipelining {
+                followers[position].next = followers[position].match + 1
+            }
+
             followers[position].isPipelining = false
             disarm(.replication(to: target))
             armReplicationIfNeeded(position)
@@ -91,17 +124,23 @@ extension RaftNode {
         guard let position = heard(from: sender, in: reply.term) else { return }
         // The commit index may fall: a restarted server still has its log, but has to learn again what is committed.
         followers[position].knownCommit = reply.commitIndex
-        if reply.isAccepted { followers[position].acknowledged = max(followers[position].acknowledged, reply.sequence) }
+
+        if reply.isAccepted {
+            followers[position].acknowledged = max(followers[position].acknowledged, reply.sequence)
+        }
 
         if reply.isHeartbeat {
             followers[position].heartbeatFailures = 0
-            if followers[position].unanswered > 0 { resume(position) }
+            if followers[position].unanswered > 0 {
+                resume(position)
+            }
             armReplicationIfNeeded(position)
         } else if reply.isAccepted {
             accepted(position, upTo: reply.index)
         } else {
             rejected(position, reply)
         }
+
         settleVerifications()
     }
 
@@ -117,11 +156,14 @@ extension RaftNode {
     /// Records a contact. Returns nil if the reply does not belong to this leadership, or if its later term ends it.
     private mutating func heard(from sender: ServerID, in replyTerm: Term) -> Int? {
         guard isLeader else { return nil }
+
         if replyTerm > term {
             stepDown(verificationsFailWith: .notLeader)
             return nil
         }
+
         guard replyTerm == term, let position = position(of: sender) else { return nil }
+
         followers[position].lastContact = now
         return position
     }
@@ -136,7 +178,11 @@ extension RaftNode {
         followers[position].match = max(followers[position].match, min(index, log.lastIndex))
         followers[position].next = max(followers[position].next, followers[position].match + 1)
         continueTransfer(to: target)
-        if followers[position].next <= log.lastIndex { replicate(to: position) }
+
+        if followers[position].next <= log.lastIndex {
+            replicate(to: position)
+        }
+
         advanceCommit()
     }
 
@@ -144,7 +190,12 @@ extension RaftNode {
     private mutating func rejected(_ position: Int, _ reply: AppendReply) {
         let follower = followers[position]
         // If several messages were in transit, only the first rejection counts. The others follow from it.
-        guard follower.isPipelining || reply.index == follower.next - 1, reply.index > follower.match else { return }
+        guard follower.isPipelining || reply.index == follower.next - 1,
+            reply.index > follower.match
+        else {
+            return
+        }
+
         followers[position].isPipelining = false
         followers[position].unanswered = 0
         followers[position].next = max(min(reply.index, reply.lastIndex + 1), follower.match + 1)
@@ -197,5 +248,7 @@ struct FollowerProgress: Sendable {
         lastContact = now
     }
 
-    func lags(behind lastIndex: LogIndex, committed: LogIndex) -> Bool { match < lastIndex || knownCommit < committed }
+    func lags(behind lastIndex: LogIndex, committed: LogIndex) -> Bool {
+        match < lastIndex || knownCommit < committed
+    }
 }

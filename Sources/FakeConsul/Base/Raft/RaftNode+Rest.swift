@@ -18,9 +18,17 @@
 extension RaftNode {
     /// Returns true if nothing is in progress between this leader and the follower.
     func canRest(with follower: RaftNode) -> Bool {
-        guard isLeader, follower.role == .follower, follower.term == term, follower.leader == id, transfer == nil,
-            verifications.isEmpty, let position = position(of: follower.id)
-        else { return false }
+        guard isLeader,
+            follower.role == .follower,
+            follower.term == term,
+            follower.leader == id,
+            transfer == nil,
+            verifications.isEmpty,
+            let position = position(of: follower.id)
+        else {
+            return false
+        }
+
         let progress = followers[position]
         return !progress.lags(behind: log.lastIndex, committed: commitIndex) && follower.commitIndex == commitIndex
             && follower.log.lastIndex == log.lastIndex
@@ -39,7 +47,9 @@ extension RaftNode {
             guard let position = position(of: other), !followers[position].isResting else { return }
             followers[position].isResting = true
             disarm(.heartbeat(to: other))
-            if !needsLease { disarm(.leaderLease) }
+            if !needsLease {
+                disarm(.leaderLease)
+            }
         } else if role == .follower, leader == other, restingSince == nil {
             restingSince = now
             disarm(.heartbeatTimeout)
@@ -75,7 +85,9 @@ extension RaftNode {
 
     /// Returns the time since this node last heard from a leader: zero for a leader, nil if there was no contact since
     /// the start.
-    func silence(at now: Instant) -> Duration? { isLeader ? .zero : impliedContact(at: now).map { now - $0 } }
+    func silence(at now: Instant) -> Duration? {
+        isLeader ? .zero : impliedContact(at: now).map { now - $0 }
+    }
 
     /// Returns the time of the last contact. While resting, it is computed from the mean interval of a leader's
     /// messages.

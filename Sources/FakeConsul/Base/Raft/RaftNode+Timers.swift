@@ -4,6 +4,7 @@ extension RaftNode {
     /// Handles a timer that fired, unless it was cancelled or set again in the meantime. Late calls are harmless.
     mutating func timerFired(_ timer: RaftTimer) {
         guard let deadline = deadlines[timer], deadline <= now else { return }
+
         deadlines[timer] = nil
         switch timer {
         case .heartbeatTimeout: heartbeatTimeoutFired()
@@ -17,13 +18,17 @@ extension RaftNode {
 
     /// Returns a random duration from the base up to twice the base, exclusive. hashicorp/raft draws all its timeouts
     /// this way.
-    mutating func spread(_ base: Duration) -> Duration { random.duration(in: base..<(base + base)) }
+    mutating func spread(_ base: Duration) -> Duration {
+        random.duration(in: base..<(base + base))
+    }
 
     /// Returns the remaining time of a `spread(base)` that started at an unknown time.
     mutating func residual(of base: Duration) -> Duration {
         // The longer an interval is, the more likely it is the current one.
         var length: Duration
-        repeat { length = spread(base) } while random.duration(upTo: base * 2) >= length
+        repeat {
+            length = spread(base)
+        } while random.duration(upTo: base * 2) >= length
         return random.duration(upTo: length)
     }
 
@@ -34,7 +39,9 @@ extension RaftNode {
     }
 
     mutating func disarm(_ timer: RaftTimer) {
-        if deadlines.removeValue(forKey: timer) != nil { effects.append(.cancelTimer(timer)) }
+        if deadlines.removeValue(forKey: timer) != nil {
+            effects.append(.cancelTimer(timer))
+        }
     }
 }
 

@@ -78,7 +78,9 @@ struct RaftNode<Command: Sendable>: Sendable {
     var effects: [RaftEffect<Command>] = []
 
     init(
-        id: ServerID, durable: RaftDurableState<Command> = RaftDurableState(), timings: RaftTimings,
+        id: ServerID,
+        durable: RaftDurableState<Command> = RaftDurableState(),
+        timings: RaftTimings,
         random: SeededRandom
     ) {
         self.id = id
@@ -92,6 +94,7 @@ struct RaftNode<Command: Sendable>: Sendable {
     }
 
     var isLeader: Bool { role == .leader }
+
     var durable: RaftDurableState<Command> {
         var state = RaftDurableState<Command>()
         state.term = term
@@ -101,7 +104,9 @@ struct RaftNode<Command: Sendable>: Sendable {
     }
 
     mutating func start() {
-        if let mark = log.snapshot { effects.append(.restore(mark)) }
+        if let mark = log.snapshot {
+            effects.append(.restore(mark))
+        }
         arm(.heartbeatTimeout, after: spread(timings.heartbeatTimeout))
     }
 
@@ -123,6 +128,7 @@ struct RaftNode<Command: Sendable>: Sendable {
     /// - Parameter reason: The error of Go's network library. It becomes part of an error's text.
     mutating func sendFailed(_ message: RaftMessage<Command>, to target: ServerID, reason: String) {
         guard isLeader else { return }
+
         switch message {
         case .appendEntries(let request):
             guard request.term == term else { return }
@@ -130,8 +136,10 @@ struct RaftNode<Command: Sendable>: Sendable {
         case .installSnapshot(let request):
             guard request.term == term else { return }
             appendRefused(by: target, isHeartbeat: false)
-        case .timeoutNow: timeoutNowRefused(by: target, reason: reason)
-        case .requestVote, .appendReply, .voteReply, .snapshotReply, .timeoutNowReply: break
+        case .timeoutNow:
+            timeoutNowRefused(by: target, reason: reason)
+        case .requestVote, .appendReply, .voteReply, .snapshotReply, .timeoutNowReply:
+            break
         }
     }
 
@@ -140,9 +148,16 @@ struct RaftNode<Command: Sendable>: Sendable {
     mutating func bootstrap(_ configuration: RaftConfiguration) throws(RaftError) {
         guard log.isEmpty, term == 0 else { throw .cannotBootstrap }
         guard configuration.hasVote(id) else { throw .notVoter }
+
         try configuration.validate()
         setTerm(1, votedFor: nil)
-        let entry = LogEntry<Command>(index: 1, term: 1, proposedAt: now, kind: .configuration(configuration))
+        let entry = LogEntry<Command>(
+            index: 1,
+            term: 1,
+            proposedAt: now,
+            kind: .configuration(configuration)
+        )
+
         log.append(entry)
         membership.appended(configuration, at: 1)
         effects.append(.persistEntries(1...1))

@@ -23,8 +23,15 @@ public struct ConsulRelease: Sendable, Hashable, Comparable, LosslessStringConve
 
     /// Each minor release with the patch release that is meant if none is named.
     private static let minors = [
-        Number(1, 16, 4), Number(1, 17, 0), Number(1, 18, 0), Number(1, 19, 0), Number(1, 20, 0), Number(1, 21, 0),
-        Number(1, 22, 0), Number(2, 0, 0), Number(2, 1, 0),
+        Number(1, 16, 4),
+        Number(1, 17, 0),
+        Number(1, 18, 0),
+        Number(1, 19, 0),
+        Number(1, 20, 0),
+        Number(1, 21, 0),
+        Number(1, 22, 0),
+        Number(2, 0, 0),
+        Number(2, 1, 0),
     ]
 
     /// The environment variable that names the release for agents and commands.
@@ -37,9 +44,14 @@ public struct ConsulRelease: Sendable, Hashable, Comparable, LosslessStringConve
     /// Reads `1.22` or `1.22.0`. Returns nil for a minor release that is not known.
     public init?(_ text: String) {
         let parts = text.split(separator: ".", omittingEmptySubsequences: false).map { UInt8($0) }
-        guard (2...3).contains(parts.count), let major = parts[0], let minor = parts[1],
+        guard (2...3).contains(parts.count),
+            let major = parts[0],
+            let minor = parts[1],
             let standard = Self.minors.first(where: { ($0.major, $0.minor) == (major, minor) })
-        else { return nil }
+        else {
+            return nil
+        }
+
         if parts.count == 2 {
             self.init(standard)
         } else if let patch = parts[2] {
@@ -57,10 +69,14 @@ public struct ConsulRelease: Sendable, Hashable, Comparable, LosslessStringConve
     /// The full version number, such as `1.22.0`.
     public var description: String { number.description }
 
-    @inline(__always) package func has(_ change: Change) -> Bool { bits & change.bit != 0 }
+    @inline(__always) package func has(_ change: Change) -> Bool {
+        bits & change.bit != 0
+    }
 
     /// True if agents of this release have what the change brought; nil stands for what all releases have.
-    func has(since change: Change?) -> Bool { change.map { has($0) } ?? true }
+    func has(since change: Change?) -> Bool {
+        change.map { has($0) } ?? true
+    }
 
     /// The changes that this release has and `other` has not.
     package func changes(since other: ConsulRelease) -> [Change] {
@@ -74,13 +90,17 @@ public struct ConsulRelease: Sendable, Hashable, Comparable, LosslessStringConve
         return other
     }
 
-    public static func < (a: Self, b: Self) -> Bool { a.number < b.number }
+    public static func < (a: Self, b: Self) -> Bool {
+        a.number < b.number
+    }
 
     struct Number: Sendable, Hashable, Comparable, CustomStringConvertible {
         let major, minor, patch: UInt8
 
         init(_ major: UInt8, _ minor: UInt8, _ patch: UInt8) {
-            (self.major, self.minor, self.patch) = (major, minor, patch)
+            self.major = major
+            self.minor = minor
+            self.patch = patch
         }
 
         init(_ text: Substring) {
@@ -91,6 +111,8 @@ public struct ConsulRelease: Sendable, Hashable, Comparable, LosslessStringConve
 
         var description: String { "\(major).\(minor).\(patch)" }
 
-        static func < (a: Self, b: Self) -> Bool { (a.major, a.minor, a.patch) < (b.major, b.minor, b.patch) }
+        static func < (a: Self, b: Self) -> Bool {
+            (a.major, a.minor, a.patch) < (b.major, b.minor, b.patch)
+        }
     }
 }

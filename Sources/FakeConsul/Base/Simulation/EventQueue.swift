@@ -44,11 +44,16 @@ struct EventQueue<Event> {
 
     /// The deadlines of all events, perhaps also of cancelled ones.
     var deadlines: [EventID: Instant] {
-        Dictionary(uniqueKeysWithValues: heap.map { (EventID(slot: $0.slot, sequence: $0.sequence), $0.deadline) })
+        Dictionary(
+            uniqueKeysWithValues: heap.map {
+                (EventID(slot: $0.slot, sequence: $0.sequence), $0.deadline)
+            }
+        )
     }
 
     /// Adds an event. If its deadline has already passed, it runs next, after those with an earlier deadline.
-    @discardableResult mutating func schedule(at deadline: Instant, _ event: Event) -> EventID {
+    @discardableResult
+    mutating func schedule(at deadline: Instant, _ event: Event) -> EventID {
         let sequence = nextSequence
         nextSequence += 1
         let slot: Int
@@ -59,25 +64,42 @@ struct EventQueue<Event> {
             slot = slots.count
             slots.append(Slot(event: event, sequence: sequence))
         }
+
         heap.append(Node(deadline: deadline, sequence: sequence, slot: slot))
         siftUp(from: heap.count - 1)
         return EventID(slot: slot, sequence: sequence)
     }
 
     /// Cancels an event. Returns false if it has already run or been cancelled.
-    @discardableResult mutating func cancel(_ id: EventID) -> Bool {
-        guard slots.indices.contains(id.slot), slots[id.slot].sequence == id.sequence, slots[id.slot].event != nil
-        else { return false }
+    @discardableResult
+    mutating func cancel(_ id: EventID) -> Bool {
+        guard slots.indices.contains(id.slot),
+            slots[id.slot].sequence == id.sequence,
+            slots[id.slot].event != nil
+        else {
+            return false
+        }
+
         slots[id.slot].event = nil
         cancelledNodes += 1
         dropCancelledTop()
-        if cancelledNodes > 32, cancelledNodes > heap.count / 2 { rebuild() }
+
+        if cancelledNodes > 32, cancelledNodes > heap.count / 2 {
+            rebuild()
+        }
+
         return true
     }
 
     /// Removes and returns the next event if it is due by the limit.
     mutating func popNext(upTo limit: Instant) -> (deadline: Instant, event: Event)? {
-        guard let top = heap.first, top.deadline <= limit, let event = slots[top.slot].event.take() else { return nil }
+        guard let top = heap.first,
+            top.deadline <= limit,
+            let event = slots[top.slot].event.take()
+        else {
+            return nil
+        }
+
         removeTop()
         dropCancelledTop()
         return (top.deadline, event)
@@ -104,10 +126,21 @@ struct EventQueue<Event> {
     private mutating func rebuild() {
         var kept: [Node] = []
         kept.reserveCapacity(count)
-        for node in heap { if slots[node.slot].event == nil { freeSlots.append(node.slot) } else { kept.append(node) } }
+
+        for node in heap {
+            if slots[node.slot].event == nil {
+                freeSlots.append(node.slot)
+            } else {
+                kept.append(node)
+            }
+        }
+
         heap = kept
         cancelledNodes = 0
-        for index in stride(from: heap.count / 2 - 1, through: 0, by: -1) { siftDown(from: index) }
+
+        for index in stride(from: heap.count / 2 - 1, through: 0, by: -1) {
+            siftDown(from: index)
+        }
     }
 
     private mutating func siftUp(from start: Int) {
@@ -119,6 +152,7 @@ struct EventQueue<Event> {
             heap[index] = heap[parent]
             index = parent
         }
+
         heap[index] = node
     }
 
@@ -128,11 +162,17 @@ struct EventQueue<Event> {
         while true {
             var child = 2 * index + 1
             guard child < heap.count else { break }
-            if child + 1 < heap.count, heap[child + 1].isBefore(heap[child]) { child += 1 }
+
+            if child + 1 < heap.count, heap[child + 1].isBefore(heap[child]) {
+                child += 1
+            }
+
             guard heap[child].isBefore(node) else { break }
+
             heap[index] = heap[child]
             index = child
         }
+
         heap[index] = node
     }
 }
@@ -142,13 +182,21 @@ extension EventQueue.Slot: Sendable where Event: Sendable {}
 
 extension Sequence where Element: Equatable {
     /// The elements without repetitions, in their order.
-    package var unique: [Element] { reduce(into: []) { if !$0.contains($1) { $0.append($1) } } }
+    package var unique: [Element] {
+        reduce(into: []) {
+            if !$0.contains($1) {
+                $0.append($1)
+            }
+        }
+    }
 }
 
 extension Array {
     mutating func takeAll() -> [Element] {
         // Most often there is nothing to take. Then the array keeps its memory.
-        if isEmpty { return [] }
+        if isEmpty {
+            return []
+        }
         let taken = self
         self = []
         return taken

@@ -6,7 +6,9 @@ public struct Instant: Hashable, Comparable, Sendable {
     public var nanoseconds: Int64
 
     /// Makes the instant this many nanoseconds after the Unix epoch.
-    public init(nanoseconds: Int64) { self.nanoseconds = nanoseconds }
+    public init(nanoseconds: Int64) {
+        self.nanoseconds = nanoseconds
+    }
 
     /// Whole seconds since the Unix epoch, rounded down.
     public var seconds: Int64 {
@@ -14,17 +16,23 @@ public struct Instant: Hashable, Comparable, Sendable {
         return remainder < 0 ? quotient - 1 : quotient
     }
 
-    public static func < (a: Instant, b: Instant) -> Bool { a.nanoseconds < b.nanoseconds }
+    public static func < (a: Instant, b: Instant) -> Bool {
+        a.nanoseconds < b.nanoseconds
+    }
 
     /// Returns the instant a duration later. An overflow gives the first or last possible instant.
     public static func + (instant: Instant, duration: Duration) -> Instant {
         let (sum, overflow) = instant.nanoseconds.addingReportingOverflow(duration.nanoseconds)
-        if overflow { return Instant(nanoseconds: duration < .zero ? .min : .max) }
+        if overflow {
+            return Instant(nanoseconds: duration < .zero ? .min : .max)
+        }
         return Instant(nanoseconds: sum)
     }
 
     /// Returns the instant a duration earlier.
-    public static func - (instant: Instant, duration: Duration) -> Instant { instant + (.zero - duration) }
+    public static func - (instant: Instant, duration: Duration) -> Instant {
+        instant + (.zero - duration)
+    }
 
     /// Returns the duration from the earlier to the later instant.
     public static func - (later: Instant, earlier: Instant) -> Duration {
@@ -33,16 +41,22 @@ public struct Instant: Hashable, Comparable, Sendable {
 }
 
 extension Instant: InstantProtocol {
-    public func advanced(by duration: Duration) -> Instant { self + duration }
+    public func advanced(by duration: Duration) -> Instant {
+        self + duration
+    }
 
-    public func duration(to other: Instant) -> Duration { other - self }
+    public func duration(to other: Instant) -> Duration {
+        other - self
+    }
 }
 
 extension Duration {
     /// The duration in whole nanoseconds, limited to ±292 years.
     public var nanoseconds: Int64 {
         // A division of 128 bits is slow. Up to two hours, 64 are enough, because 10⁹ is 2⁹ × 1,953,125.
-        if let short = UInt64(exactly: attoseconds >> 9) { return Int64(short / 1_953_125) }
+        if let short = UInt64(exactly: attoseconds >> 9) {
+            return Int64(short / 1_953_125)
+        }
         return Int64(clamping: attoseconds / 1_000_000_000)
     }
 

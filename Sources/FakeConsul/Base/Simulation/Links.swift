@@ -2,12 +2,18 @@
 
 struct MachineID: QuicklyHashed, Comparable, Sendable, CustomStringConvertible {
     let number: Int
-    init(_ number: Int) { self.number = number }
+
+    init(_ number: Int) {
+        self.number = number
+    }
 
     /// The machines outside the cluster, from which programs call service instances.
     static let outside = MachineID(-1)
 
-    static func < (a: MachineID, b: MachineID) -> Bool { a.number < b.number }
+    static func < (a: MachineID, b: MachineID) -> Bool {
+        a.number < b.number
+    }
+
     var digest: UInt64 { UInt64(truncatingIfNeeded: number) }
     var description: String { "m\(number)" }
 }
@@ -68,11 +74,15 @@ final class Links {
     private var cuts: [LinkSet] = []
     private var conditions: [MachineID: MachineCondition] = [:]
 
-    init(usual: LinkQuality = .local) { self.usual = usual }
+    init(usual: LinkQuality = .local) {
+        self.usual = usual
+    }
 
     func quality(from source: MachineID, to target: MachineID) -> LinkQuality {
         var quality = usual
-        for change in changes where change.links.contains(source, target) { change.apply(&quality) }
+        for change in changes where change.links.contains(source, target) {
+            change.apply(&quality)
+        }
         return quality
     }
 
@@ -88,7 +98,9 @@ final class Links {
     }
 
     /// Returns the links that are cut or have a quality of their own, in order, up to a number of them.
-    func changed(atMost limit: Int) -> [LinkEnds] { LinkSet.ends(of: cuts + changes.map(\.links), atMost: limit) }
+    func changed(atMost limit: Int) -> [LinkEnds] {
+        LinkSet.ends(of: cuts + changes.map(\.links), atMost: limit)
+    }
 
     var isUniform: Bool { changes.isEmpty }
 
@@ -101,7 +113,10 @@ final class Links {
         var numbers: [[Int]: Int] = [:]
         return machines.map { machine in
             let places = sets.flatMap { $0.places(of: machine) }
-            if let known = numbers[places] { return known }
+            if let known = numbers[places] {
+                return known
+            }
+
             let number = numbers.count
             numbers[places] = number
             return number
@@ -114,15 +129,24 @@ final class Links {
         set { conditions[machine] = newValue == .running ? nil : newValue }
     }
 
-    func outcome(from source: MachineID, to target: MachineID, using random: inout SeededRandom) -> LinkOutcome {
+    func outcome(
+        from source: MachineID,
+        to target: MachineID,
+        using random: inout SeededRandom
+    ) -> LinkOutcome {
         guard !isCut(from: source, to: target), self[source] == .running else { return .lost }
+
         switch self[target] {
         case .dead: return isCut(from: target, to: source) ? .lost : .refused
         case .frozen: return .lost
         case .running: break
         }
+
         let quality = quality(from: source, to: target)
-        if random.chance(quality.loss) { return .lost }
+        if random.chance(quality.loss) {
+            return .lost
+        }
+
         return .delivered(after: quality.latency + random.duration(upTo: quality.jitter))
     }
 
@@ -136,16 +160,22 @@ final class Links {
     }
 
     /// Returns the latency over TCP. Lost packets are sent again, with a timeout that doubles each time.
-    func travelTime(from source: MachineID, to target: MachineID, using random: inout SeededRandom) -> Duration {
+    func travelTime(
+        from source: MachineID,
+        to target: MachineID,
+        using random: inout SeededRandom
+    ) -> Duration {
         let quality = quality(from: source, to: target)
         var time = quality.latency + random.duration(upTo: quality.jitter)
         var timeout = Self.retransmissionTimeout
         var repetitions = 0
+
         while repetitions < Self.maxRetransmissions, random.chance(quality.loss) {
             repetitions += 1
             time += timeout
             timeout *= 2
         }
+
         return time
     }
 
@@ -161,14 +191,24 @@ final class Links {
         }
     }
 
-    func isCut(from source: MachineID, to target: MachineID) -> Bool { cuts.contains { $0.contains(source, target) } }
+    func isCut(from source: MachineID, to target: MachineID) -> Bool {
+        cuts.contains { $0.contains(source, target) }
+    }
 
-    func cut(_ links: LinkSet) { cuts.append(links) }
+    func cut(_ links: LinkSet) {
+        cuts.append(links)
+    }
 
     /// Undoes one `cut` of the same links.
-    func heal(_ links: LinkSet) { if let index = cuts.firstIndex(of: links) { cuts.remove(at: index) } }
+    func heal(_ links: LinkSet) {
+        if let index = cuts.firstIndex(of: links) {
+            cuts.remove(at: index)
+        }
+    }
 
-    func healAll() { cuts.removeAll() }
+    func healAll() {
+        cuts.removeAll()
+    }
 }
 
 /// A set of links, described by the machines at their ends, so that it stays small with thousands of machines. It never
@@ -185,7 +225,12 @@ struct LinkSet: Equatable, Sendable {
     /// The links between groups of machines. A machine in no group has none of them.
     static func groups(_ groups: [[MachineID]]) -> LinkSet {
         var numbers: [MachineID: Int] = [:]
-        for (number, group) in groups.enumerated() { for machine in group { numbers[machine] = number } }
+        for (number, group) in groups.enumerated() {
+            for machine in group {
+                numbers[machine] = number
+            }
+        }
+
         return LinkSet(bundles: [.between(numbers)])
     }
 
@@ -193,14 +238,18 @@ struct LinkSet: Equatable, Sendable {
         LinkSet(bundles: [.oneWay(from: Set(sources), to: Set(targets))])
     }
 
-    static func + (a: LinkSet, b: LinkSet) -> LinkSet { LinkSet(bundles: a.bundles + b.bundles) }
+    static func + (a: LinkSet, b: LinkSet) -> LinkSet {
+        LinkSet(bundles: a.bundles + b.bundles)
+    }
 
     func contains(_ source: MachineID, _ target: MachineID) -> Bool {
         source != target
             && bundles.contains { bundle in
                 switch bundle {
-                case .between(let groups): groups[source].map { $0 != groups[target] ?? $0 } ?? false
-                case .oneWay(let sources, let targets): sources.contains(source) && targets.contains(target)
+                case .between(let groups):
+                    groups[source].map { $0 != groups[target] ?? $0 } ?? false
+                case .oneWay(let sources, let targets):
+                    sources.contains(source) && targets.contains(target)
                 }
             }
     }
@@ -209,7 +258,8 @@ struct LinkSet: Equatable, Sendable {
     func places(of machine: MachineID) -> [Int] {
         bundles.map { bundle in
             switch bundle {
-            case .between(let groups): groups[machine] ?? -1
+            case .between(let groups):
+                groups[machine] ?? -1
             case .oneWay(let sources, let targets):
                 (sources.contains(machine) ? 1 : 0) + (targets.contains(machine) ? 2 : 0)
             }
@@ -229,14 +279,18 @@ struct LinkSet: Equatable, Sendable {
                 targets.formUnion(to)
             }
         }
+
         var found: [LinkEnds] = []
         let ordered = targets.sorted()
         for source in sources.sorted() {
             for target in ordered where sets.contains(where: { $0.contains(source, target) }) {
-                if found.count == limit { return found }
+                if found.count == limit {
+                    return found
+                }
                 found.append(LinkEnds(source: source, target: target))
             }
         }
+
         return found
     }
 }

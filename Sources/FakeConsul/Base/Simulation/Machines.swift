@@ -45,34 +45,58 @@ final class Machines {
             now = max(now, limit)
             return false
         }
+
         now = max(now, deadline)
-        if event.isMessage { messageCount -= 1 }
-        if let id = event.id { released[id] = nil }
+        if event.isMessage {
+            messageCount -= 1
+        }
+        if let id = event.id {
+            released[id] = nil
+        }
+
         switch event.machine.map({ links[$0] }) ?? .running {
-        case .running: event.run()
+        case .running:
+            event.run()
         case .frozen:
             var held = event
             held.id = event.id ?? id
-            if let machine = event.machine { waiting[machine, default: []].append(held) }
-        case .dead: event.dropped?()
+            if let machine = event.machine {
+                waiting[machine, default: []].append(held)
+            }
+        case .dead:
+            event.dropped?()
         }
+
         return true
     }
 
     /// Schedules an event. Without a machine, it needs no process.
-    @discardableResult func schedule(at time: Instant, on machine: MachineID? = nil, _ run: @escaping () -> Void)
-        -> EventID
-    { queue.schedule(at: time, Event(machine: machine, run: run)) }
+    @discardableResult
+    func schedule(
+        at time: Instant,
+        on machine: MachineID? = nil,
+        _ run: @escaping () -> Void
+    ) -> EventID {
+        queue.schedule(at: time, Event(machine: machine, run: run))
+    }
 
     /// Schedules a timer of a process. A process that resumes fires its overdue timers before it reads its sockets.
-    @discardableResult func setTimer(at time: Instant, on machine: MachineID, _ run: @escaping () -> Void) -> EventID {
+    @discardableResult
+    func setTimer(at time: Instant, on machine: MachineID, _ run: @escaping () -> Void) -> EventID {
         queue.schedule(at: time, Event(machine: machine, isTimer: true, run: run))
     }
 
     func cancel(_ event: EventID) {
-        if queue.cancel(event) { return }
-        if let new = released.removeValue(forKey: event) { queue.cancel(new) }
-        for machine in waiting.keys { waiting[machine]?.removeAll { $0.id == event } }
+        if queue.cancel(event) {
+            return
+        }
+        if let new = released.removeValue(forKey: event) {
+            queue.cancel(new)
+        }
+
+        for machine in waiting.keys {
+            waiting[machine]?.removeAll { $0.id == event }
+        }
     }
 
     /// Sends a message through the network. It arrives at the machine after the delay.
@@ -91,18 +115,29 @@ final class Machines {
     }
 
     /// The number of held events whose owner must know if they are dropped.
-    var heldCount: Int { waiting.isEmpty ? 0 : waiting.values.reduce(0) { $0 + $1.count { $0.dropped != nil } } }
+    var heldCount: Int {
+        waiting.isEmpty ? 0 : waiting.values.reduce(0) { $0 + $1.count { $0.dropped != nil } }
+    }
 
     /// Runs the waiting events of a process that goes on, as the next ones of the present moment: its timers in order,
     /// then the other events in order.
     func release(_ machine: MachineID) {
         let events = waiting.removeValue(forKey: machine) ?? []
         for event in events.filter({ $0.isTimer }) + events.filter({ !$0.isTimer }) {
-            if event.isMessage { messageCount += 1 }
+            if event.isMessage {
+                messageCount += 1
+            }
+
             let new = queue.schedule(at: now, event)
-            if let id = event.id { released[id] = new }
+            if let id = event.id {
+                released[id] = new
+            }
         }
     }
 
-    func drop(_ machine: MachineID) { for event in waiting.removeValue(forKey: machine) ?? [] { event.dropped?() } }
+    func drop(_ machine: MachineID) {
+        for event in waiting.removeValue(forKey: machine) ?? [] {
+            event.dropped?()
+        }
+    }
 }

@@ -18,22 +18,35 @@ struct NetworkSpace {
     static func places(_ distances: [[Double]]) -> [Place] {
         let count = distances.count
         guard count > 1 else { return [Place](repeating: Place(), count: count) }
+
         let heights = (0..<count).map { height(of: $0, distances) }
         var rest = distances
         var greatest = 0.0
         for row in 0..<count {
             for column in 0..<count {
-                let left = row == column ? 0 : max(0, distances[row][column] - heights[row] - heights[column])
+                let left =
+                    row == column
+                    ? 0
+                    : max(
+                        0,
+                        distances[row][column] - heights[row] - heights[column]
+                    )
+
                 rest[row][column] = left
                 greatest = max(greatest, left)
             }
         }
+
         var places = heights.map { Place(height: rounded($0)) }
         // Treat anything below a nanosecond as zero.
         guard greatest > 1e-9 else { return places }
+
         for (axis, coordinates) in axes(of: rest).enumerated() {
-            for row in 0..<count { places[row].vector[axis] = rounded(coordinates[row]) }
+            for row in 0..<count {
+                places[row].vector[axis] = rounded(coordinates[row])
+            }
         }
+
         return places
     }
 
@@ -41,7 +54,10 @@ struct NetworkSpace {
     /// product). If there are many points, only a sample of them is used.
     private static func height(of point: Int, _ distances: [[Double]]) -> Double {
         let others = sample(of: distances.count).filter { $0 != point }
-        if others.count < 2 { return distances[point][others.first ?? (point == 0 ? 1 : 0)] / 2 }
+        if others.count < 2 {
+            return distances[point][others.first ?? (point == 0 ? 1 : 0)] / 2
+        }
+
         var least = Double.infinity
         for (place, first) in others.enumerated() {
             for second in others[..<place] {
@@ -49,6 +65,7 @@ struct NetworkSpace {
                 least = min(least, detour / 2)
             }
         }
+
         return max(0, least)
     }
 
@@ -66,9 +83,12 @@ struct NetworkSpace {
         while axes.count < dimensions, let axis = principalAxis(of: products) {
             axes.append(axis)
             for row in products.indices {
-                for column in products.indices { products[row][column] -= axis[row] * axis[column] }
+                for column in products.indices {
+                    products[row][column] -= axis[row] * axis[column]
+                }
             }
         }
+
         return axes
     }
 
@@ -86,16 +106,22 @@ struct NetworkSpace {
     /// Returns the points' coordinates on the axis with the greatest eigenvalue, or nil if no significant axis is left.
     private static func principalAxis(of products: [[Double]]) -> [Double]? {
         // Start with the row of the outermost point, because no significant axis is perpendicular to it.
-        guard let start = products.indices.max(by: { products[$0][$0] < products[$1][$1] }) else { return nil }
+        guard let start = products.indices.max(by: { products[$0][$0] < products[$1][$1] }) else {
+            return nil
+        }
+
         var axis = products[start]
         for _ in 0..<iterations {
             guard let unit = normalized(axis) else { return nil }
             axis = products.map { row in zip(row, unit).reduce(0) { $0 + $1.0 * $1.1 } }
         }
+
         guard let unit = normalized(axis) else { return nil }
+
         let value = products.enumerated().reduce(0.0) { sum, row in
             sum + unit[row.offset] * zip(row.element, unit).reduce(0) { $0 + $1.0 * $1.1 }
         }
+
         // This corresponds to a distance of less than a microsecond.
         guard value > 1e-12 else { return nil }
         return unit.map { $0 * value.squareRoot() }

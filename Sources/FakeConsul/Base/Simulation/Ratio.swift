@@ -29,17 +29,30 @@ public struct Ratio: Hashable, Sendable {
     /// Reads a fraction such as `1/4`, or a decimal number to nine places. Returns nil outside 0 … 1.
     init?(_ text: String) {
         guard text.utf8.count <= 41 else { return nil }
+
         let parts = text.split(separator: "/", omittingEmptySubsequences: false)
         if parts.count == 2 {
-            guard let above = UInt64(parts[0]), let below = UInt64(parts[1]), below > 0, above <= below else {
+            guard let above = UInt64(parts[0]),
+                let below = UInt64(parts[1]),
+                below > 0,
+                above <= below
+            else {
                 return nil
             }
+
             self.init(above, in: below)
             return
         }
+
         guard let value = Double(text), value >= 0, value <= 1 else { return nil }
-        var (above, below) = (UInt64((value * Double(Self.billion)).rounded()), Self.billion)
-        while above % 10 == 0, below > 1 { (above, below) = (above / 10, below / 10) }
+
+        var above = UInt64((value * Double(Self.billion)).rounded())
+        var below = Self.billion
+        while above % 10 == 0, below > 1 {
+            above = above / 10
+            below = below / 10
+        }
+
         self.init(above, in: below)
     }
 

@@ -21,6 +21,7 @@ package struct SeededRandom: Sendable {
             counter &+= 0x9e37_79b9_7f4a_7c15
             return SeededRandom.mix(counter)
         }
+
         // The state must not be all zero. `mix` is one to one, so at most one part is.
         state = (draw(), draw(), draw(), draw())
     }
@@ -58,8 +59,11 @@ package struct SeededRandom: Sendable {
         var product = next().multipliedFullWidth(by: bound)
         if product.low < bound {
             let threshold = (0 &- bound) % bound
-            while product.low < threshold { product = next().multipliedFullWidth(by: bound) }
+            while product.low < threshold {
+                product = next().multipliedFullWidth(by: bound)
+            }
         }
+
         return product.high
     }
 
@@ -78,8 +82,13 @@ package struct SeededRandom: Sendable {
 
     /// Returns true with the given probability. Draws no number for `never` and `always`.
     package mutating func chance(_ ratio: Ratio) -> Bool {
-        if ratio.numerator == 0 { return false }
-        if ratio.numerator == ratio.denominator { return true }
+        if ratio.numerator == 0 {
+            return false
+        }
+        if ratio.numerator == ratio.denominator {
+            return true
+        }
+
         return below(ratio.denominator) < ratio.numerator
     }
 
@@ -100,6 +109,7 @@ package struct SeededRandom: Sendable {
     package mutating func bytes(_ count: Int) -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(count)
+
         while bytes.count < count {
             var word = next()
             for _ in 0..<min(8, count - bytes.count) {
@@ -107,17 +117,22 @@ package struct SeededRandom: Sendable {
                 word >>= 8
             }
         }
+
         return bytes
     }
 
     /// Returns a random UUID in lower case. Like HashiCorp's go-uuid, it has no version bits.
-    package mutating func uuid() -> String { String(uuid: bytes(16)) }
+    package mutating func uuid() -> String {
+        String(uuid: bytes(16))
+    }
 
     /// Returns the first new UUID that is not taken.
     package mutating func uuid(unless isTaken: (String) -> Bool) -> String {
         while true {
             let id = uuid()
-            if !isTaken(id) { return id }
+            if !isTaken(id) {
+                return id
+            }
         }
     }
 }
@@ -131,12 +146,16 @@ extension String {
                 buffer[position] = character
                 position += 1
             }
+
             for (index, byte) in bytes.enumerated() {
-                if index == 4 || index == 6 || index == 8 || index == 10 { put(UInt8(ascii: "-")) }
+                if index == 4 || index == 6 || index == 8 || index == 10 {
+                    put(UInt8(ascii: "-"))
+                }
                 for digit in [byte >> 4, byte & 15] {
                     put(digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") - 10 + digit)
                 }
             }
+
             return position
         }
     }
@@ -146,9 +165,15 @@ extension String {
 struct FNV1a: Sendable {
     private(set) var value: UInt64 = 0xcbf2_9ce4_8422_2325
 
-    mutating func add(_ byte: UInt8) { value = (value ^ UInt64(byte)) &* 0x0000_0100_0000_01b3 }
+    mutating func add(_ byte: UInt8) {
+        value = (value ^ UInt64(byte)) &* 0x0000_0100_0000_01b3
+    }
 
-    mutating func add(_ bytes: some Sequence<UInt8>) { for byte in bytes { add(byte) } }
+    mutating func add(_ bytes: some Sequence<UInt8>) {
+        for byte in bytes {
+            add(byte)
+        }
+    }
 
     static func hash(_ text: String) -> UInt64 {
         var hash = FNV1a()
@@ -164,7 +189,9 @@ protocol QuicklyHashed: Hashable {
 }
 
 extension QuicklyHashed {
-    func hash(into hasher: inout Hasher) { hasher.combine(digest) }
+    func hash(into hasher: inout Hasher) {
+        hasher.combine(digest)
+    }
 
     /// The requirement of `Hashable` that sets and dictionaries call. Without it, they would use `hash(into:)`.
     func _rawHashValue(seed: Int) -> Int {

@@ -42,16 +42,19 @@ struct Trace<Event: TraceEvent> {
             time.digits.removeAll(keepingCapacity: true)
             time.digits.append(decimal: Int(now.nanoseconds &- start.nanoseconds))
         }
+
         fnv.add(time.digits)
         var line = TraceLine(continuing: fnv)
         event.write(to: &line)
         fnv = line.hash ?? fnv
         fnv.add(UInt8(ascii: "\n"))
+
         if ring.count < capacity {
             ring.append((now, event))
         } else if capacity > 0 {
             ring[recorded % capacity] = (now, event)
         }
+
         recorded += 1
     }
 }
@@ -74,7 +77,10 @@ struct TraceLine: Sendable {
     init() {}
 
     /// Makes the rest of a line whose first word is in the hash.
-    init(continuing hash: FNV1a) { (self.hash, isEmpty) = (hash, false) }
+    init(continuing hash: FNV1a) {
+        self.hash = hash
+        isEmpty = false
+    }
 
     /// Appends a word that is known at compile time. It is not escaped.
     mutating func word(_ word: StaticString) {
@@ -85,10 +91,18 @@ struct TraceLine: Sendable {
     /// Appends text from outside. Bytes that could split a line or a word are escaped as `\xNN`.
     mutating func text(_ text: some Sequence<UInt8>) {
         separate()
-        for byte in text { if byte > 0x20, byte != 0x5c, byte != 0x7f { put(byte) } else { escape(byte) } }
+        for byte in text {
+            if byte > 0x20, byte != 0x5c, byte != 0x7f {
+                put(byte)
+            } else {
+                escape(byte)
+            }
+        }
     }
 
-    mutating func text(_ text: String) { self.text(text.utf8) }
+    mutating func text(_ text: String) {
+        self.text(text.utf8)
+    }
 
     mutating func number(_ value: UInt64) {
         separate()
@@ -97,20 +111,38 @@ struct TraceLine: Sendable {
 
     mutating func number(_ value: Int64) {
         separate()
-        if value < 0 { put(UInt8(ascii: "-")) }
+        if value < 0 {
+            put(UInt8(ascii: "-"))
+        }
         withDigits(of: value.magnitude) { put($0) }
     }
 
-    mutating func number(_ value: Int) { number(Int64(value)) }
+    mutating func number(_ value: Int) {
+        number(Int64(value))
+    }
 
-    private mutating func separate() { if isEmpty { isEmpty = false } else { put(UInt8(ascii: " ")) } }
+    private mutating func separate() {
+        if isEmpty {
+            isEmpty = false
+        } else {
+            put(UInt8(ascii: " "))
+        }
+    }
 
-    private mutating func escape(_ byte: UInt8) { put(("\\x" + hexadecimal(byte, digits: 2)).utf8) }
+    private mutating func escape(_ byte: UInt8) {
+        put(("\\x" + hexadecimal(byte, digits: 2)).utf8)
+    }
 
-    private mutating func put(_ byte: UInt8) { put(CollectionOfOne(byte)) }
+    private mutating func put(_ byte: UInt8) {
+        put(CollectionOfOne(byte))
+    }
 
     @inline(__always) private mutating func put(_ part: some Sequence<UInt8>) {
-        if hash == nil { bytes += part } else { hash?.add(part) }
+        if hash == nil {
+            bytes += part
+        } else {
+            hash?.add(part)
+        }
     }
 }
 
@@ -120,17 +152,27 @@ extension [UInt8] {
         append(contentsOf: UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount))
     }
 
-    mutating func append(decimal number: Int) { append(decimal: UInt64(number.magnitude), isNegative: number < 0) }
+    mutating func append(decimal number: Int) {
+        append(decimal: UInt64(number.magnitude), isNegative: number < 0)
+    }
 
     mutating func append(decimal magnitude: UInt64, isNegative: Bool = false) {
-        if isNegative { append(UInt8(ascii: "-")) }
-        if magnitude < 10 { return append(0x30 + UInt8(truncatingIfNeeded: magnitude)) }
+        if isNegative {
+            append(UInt8(ascii: "-"))
+        }
+        if magnitude < 10 {
+            return append(0x30 + UInt8(truncatingIfNeeded: magnitude))
+        }
+
         withDigits(of: magnitude) { append(contentsOf: $0) }
     }
 }
 
 /// Passes the decimal digits of a number to a closure, without creating a `String`.
-@inline(__always) private func withDigits(of number: UInt64, _ use: (UnsafeBufferPointer<UInt8>) -> Void) {
+@inline(__always) private func withDigits(
+    of number: UInt64,
+    _ use: (UnsafeBufferPointer<UInt8>) -> Void
+) {
     withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 20) { digits in
         var start = 20
         var rest = number
@@ -139,6 +181,7 @@ extension [UInt8] {
             digits[start] = 0x30 + UInt8(truncatingIfNeeded: rest % 10)
             rest /= 10
         } while rest > 0
+
         use(UnsafeBufferPointer(rebasing: digits[start...]))
     }
 }

@@ -11,10 +11,14 @@ public enum PathPattern: Hashable, Sendable, ExpressibleByStringLiteral {
     /// Matches all paths that one of these patterns matches.
     case anyOf([PathPattern])
 
-    public init(stringLiteral text: String) { self.init(text) }
+    public init(stringLiteral text: String) {
+        self.init(text)
+    }
 
     /// Makes a glob if the text has a `*`, otherwise an exact path.
-    public init(_ text: String) { self = text.utf8.contains(UInt8(ascii: "*")) ? .glob(text) : .exact(text) }
+    public init(_ text: String) {
+        self = text.utf8.contains(UInt8(ascii: "*")) ? .glob(text) : .exact(text)
+    }
 
     /// - Parameter path: the path with its percent escapes decoded.
     func matches(_ path: [UInt8]) -> Bool {
@@ -30,15 +34,25 @@ public enum PathPattern: Hashable, Sendable, ExpressibleByStringLiteral {
     /// occurrence.
     private static func glob(_ pattern: [UInt8], matches path: [UInt8]) -> Bool {
         let pieces = pattern.split(separator: UInt8(ascii: "*"), omittingEmptySubsequences: false)
-        guard let first = pieces.first, let last = pieces.last, pieces.count > 1 else { return pattern == path }
-        guard path.count >= first.count + last.count, path.starts(with: first), path.suffix(last.count) == last else {
+        guard let first = pieces.first,
+            let last = pieces.last,
+            pieces.count > 1
+        else {
+            return pattern == path
+        }
+        guard path.count >= first.count + last.count,
+            path.starts(with: first),
+            path.suffix(last.count) == last
+        else {
             return false
         }
+
         var rest = path[first.count..<path.count - last.count]
         for piece in pieces.dropFirst().dropLast() where !piece.isEmpty {
             guard let end = ByteSearch(Array(piece)).end(in: rest) else { return false }
             rest = rest[end...]
         }
+
         return true
     }
 }
@@ -55,10 +69,12 @@ extension PathPattern: JSONWritable {
         guard (1...Self.mostPatterns).contains(elements.count) else {
             throw SettingError("must have 1 to \(Self.mostPatterns) paths", field: path)
         }
+
         self = .anyOf(
             try elements.enumerated().map { (number, element) throws(SettingError) in
                 try Self(single: element, at: "\(path)[\(number)]")
-            })
+            }
+        )
     }
 
     private init(single json: JSONValue, at path: String) throws(SettingError) {
@@ -66,22 +82,34 @@ extension PathPattern: JSONWritable {
             self.init(try Self.bounded(text, at: path))
             return
         }
+
         guard case .object = json else {
             throw SettingError("must be a string or an object, not \(json.shownInErrors)", field: path)
         }
+
         var object = try StrictObject(json, at: path)
-        let (exact, prefix, glob) = (try object.text("exact"), try object.text("prefix"), try object.text("glob"))
+        let exact = try object.text("exact")
+        let prefix = try object.text("prefix")
+        let glob = try object.text("glob")
         try object.finish()
-        let given = [exact.map(Self.exact), prefix.map(Self.prefix), glob.map(Self.glob)].compactMap { $0 }
+        let given = [
+            exact.map(Self.exact),
+            prefix.map(Self.prefix),
+            glob.map(Self.glob),
+        ].compactMap { $0 }
+
         guard given.count == 1, let pattern = given.first else {
             throw SettingError("pass exactly one of exact, prefix and glob", field: path)
         }
+
         self = pattern
         _ = try Self.bounded(exact ?? prefix ?? glob ?? "", at: path)
     }
 
     private static func bounded(_ text: String, at path: String) throws(SettingError) -> String {
-        guard text.utf8.count <= 1024 else { throw SettingError("must be at most 1024 bytes long", field: path) }
+        guard text.utf8.count <= 1024 else {
+            throw SettingError("must be at most 1024 bytes long", field: path)
+        }
         return text
     }
 
@@ -95,7 +123,9 @@ extension PathPattern: JSONWritable {
     }
 
     private func write(_ kind: StaticString, _ text: String, to json: inout JSONWriter) {
-        if PathPattern(text) == self { return json.string(text) }
+        if PathPattern(text) == self {
+            return json.string(text)
+        }
         json.object { $0.member(kind, text) }
     }
 }

@@ -21,8 +21,12 @@ public struct RequestMatch: Hashable, Sendable {
     public var token: String?
 
     public init(
-        method: String? = nil, path: PathPattern? = nil, query: [QueryCondition] = [], agent: String? = nil,
-        client: String? = nil, token: String? = nil
+        method: String? = nil,
+        path: PathPattern? = nil,
+        query: [QueryCondition] = [],
+        agent: String? = nil,
+        client: String? = nil,
+        token: String? = nil
     ) {
         self.method = method
         self.path = path
@@ -36,11 +40,22 @@ public struct RequestMatch: Hashable, Sendable {
     public static let all = RequestMatch()
 
     func matches(_ facts: RequestFacts) -> Bool {
-        if let method, !method.equalsIgnoringASCIICase(facts.method) { return false }
-        if !concerns(facts.agent) { return false }
-        if let client, !facts.isFrom(client) { return false }
-        if let path, !path.matches(facts.path) { return false }
-        if let token, !facts.token.isOf(token) { return false }
+        if let method, !method.equalsIgnoringASCIICase(facts.method) {
+            return false
+        }
+        if !concerns(facts.agent) {
+            return false
+        }
+        if let client, !facts.isFrom(client) {
+            return false
+        }
+        if let path, !path.matches(facts.path) {
+            return false
+        }
+        if let token, !facts.token.isOf(token) {
+            return false
+        }
+
         return query.allSatisfy { $0.holds(in: facts.query) }
     }
 }
@@ -67,9 +82,17 @@ public struct QueryCondition: Hashable, Sendable {
         self.rule = rule
     }
 
-    public static func present(_ name: String) -> QueryCondition { QueryCondition(name, .present) }
-    public static func absent(_ name: String) -> QueryCondition { QueryCondition(name, .absent) }
-    public static func equal(_ name: String, _ value: String) -> QueryCondition { QueryCondition(name, .equal(value)) }
+    public static func present(_ name: String) -> QueryCondition {
+        QueryCondition(name, .present)
+    }
+
+    public static func absent(_ name: String) -> QueryCondition {
+        QueryCondition(name, .absent)
+    }
+
+    public static func equal(_ name: String, _ value: String) -> QueryCondition {
+        QueryCondition(name, .equal(value))
+    }
 
     func holds(in query: QueryParameters) -> Bool {
         switch rule {
@@ -90,7 +113,9 @@ struct RequestFacts {
     let client: String
     let token: SentToken
 
-    fileprivate func isFrom(_ address: String) -> Bool { client == address || Request.host(of: client) == address }
+    fileprivate func isFrom(_ address: String) -> Bool {
+        client == address || Request.host(of: client) == address
+    }
 }
 
 /// The token of a request, or its fingerprint.
@@ -133,8 +158,14 @@ extension RequestMatch: JSONWritable {
     init(taking object: inout StrictObject) throws(SettingError) {
         self.init()
         method = try object.text("method", upTo: 64)
-        if let value = object.take("path") { path = try PathPattern(json: value, at: object.field("path")) }
-        if let parameters = try object.object("query") { query = try Self.conditions(parameters) }
+
+        if let value = object.take("path") {
+            path = try PathPattern(json: value, at: object.field("path"))
+        }
+        if let parameters = try object.object("query") {
+            query = try Self.conditions(parameters)
+        }
+
         agent = try object.text("agent", upTo: 512)
         client = try object.text("client", upTo: 512)
         token = try object.text("token", upTo: 512)
@@ -146,20 +177,30 @@ extension RequestMatch: JSONWritable {
         var conditions: [QueryCondition] = []
         for name in parameters.rest {
             switch parameters.take(name) {
-            case .bool(let isPresent): conditions.append(QueryCondition(name, isPresent ? .present : .absent))
+            case .bool(let isPresent):
+                conditions.append(QueryCondition(name, isPresent ? .present : .absent))
             case .string(let text) where text.utf8.count <= StrictObject.longestText:
                 conditions.append(.equal(name, text))
-            case let value: throw parameters.mismatch(name, "true, false or a string", value ?? .null)
+            case let value:
+                throw parameters.mismatch(name, "true, false or a string", value ?? .null)
             }
         }
+
         return conditions
     }
 
-    func write(to json: inout JSONWriter) { json.object { writeFields(to: &$0) } }
+    func write(to json: inout JSONWriter) {
+        json.object { writeFields(to: &$0) }
+    }
 
     func writeFields(to json: inout JSONWriter) {
-        if let method { json.member("method", method) }
-        if let path { json.member("path", path) }
+        if let method {
+            json.member("method", method)
+        }
+        if let path {
+            json.member("path", path)
+        }
+
         if !query.isEmpty {
             json.object("query") { json in
                 for condition in query {
@@ -172,12 +213,21 @@ extension RequestMatch: JSONWritable {
                 }
             }
         }
-        if let agent { json.member("agent", agent) }
-        if let client { json.member("client", client) }
-        if let token { json.member("token", token) }
+
+        if let agent {
+            json.member("agent", agent)
+        }
+        if let client {
+            json.member("client", client)
+        }
+        if let token {
+            json.member("token", token)
+        }
     }
 
-    private static let methods = ["GET", "PUT", "POST", "DELETE", "HEAD", "PATCH", "OPTIONS", "CONNECT", "TRACE"]
+    private static let methods = [
+        "GET", "PUT", "POST", "DELETE", "HEAD", "PATCH", "OPTIONS", "CONNECT", "TRACE",
+    ]
 
     /// Throws an error if no request can match.
     ///
@@ -189,12 +239,18 @@ extension RequestMatch: JSONWritable {
             let hint = NearestWord.hint(for: method.uppercased(), among: methods)
             throw SettingError(
                 "no request has the method \(GoQuote.quote(method))"
-                    + (hint ?? "; the methods are " + methods.joined(separator: ", ")))
+                    + (hint ?? "; the methods are " + methods.joined(separator: ", "))
+            )
         }
+
         if !isDNS, let path = path?.impossiblePath(besidesNames: hasDNS && method == nil) {
             throw SettingError("the path \(GoQuote.quote(path)) must begin with /")
         }
-        if let client, client != "@", IPAddress(client) ?? IPAddress(String(Request.host(of: client))) == nil {
+
+        if let client,
+            client != "@",
+            IPAddress(client) ?? IPAddress(String(Request.host(of: client))) == nil
+        {
             throw SettingError("the client \(GoQuote.quote(client)) must be an IP address, with or without a port")
         }
     }
@@ -207,7 +263,9 @@ extension RequestMatch: JSONWritable {
 
     /// Returns the service of an instance, given its name: `web` for `web-2`. Nil for other names.
     static func service(of instance: String) -> Substring? {
-        guard let dash = instance.utf8.lastIndex(of: UInt8(ascii: "-")), instance[dash...].utf8.count > 1 else {
+        guard let dash = instance.utf8.lastIndex(of: UInt8(ascii: "-")),
+            instance[dash...].utf8.count > 1
+        else {
             return nil
         }
         return instance[dash...].utf8.dropFirst().allSatisfy(\.isASCIIDigit) ? instance[..<dash] : nil
@@ -215,9 +273,14 @@ extension RequestMatch: JSONWritable {
 
     /// Throws an error if no agent, instance or service has the name in the filter.
     func check(among agents: [String], _ instances: [String] = []) throws(SettingError) {
-        guard let agent, !agents.contains(agent), !instances.contains(agent),
+        guard let agent,
+            !agents.contains(agent),
+            !instances.contains(agent),
             !instances.contains(where: { Self.service(of: $0).map { $0 == agent } ?? false })
-        else { return }
+        else {
+            return
+        }
+
         let names = agents.joined(separator: ", ")
         throw SettingError("there is no agent \(GoQuote.quote(agent)); the agents are \(names)")
     }
@@ -230,13 +293,17 @@ extension PathPattern {
     fileprivate func impossiblePath(besidesNames: Bool) -> String? {
         let text: String
         switch self {
-        case .exact(let path): text = path
+        case .exact(let path):
+            text = path
         case .prefix(let path), .glob(let path):
-            if path.isEmpty || path.utf8.first == UInt8(ascii: "*") { return nil }
+            if path.isEmpty || path.utf8.first == UInt8(ascii: "*") {
+                return nil
+            }
             text = path
         case .anyOf(let patterns):
             return patterns.lazy.compactMap { $0.impossiblePath(besidesNames: besidesNames) }.first
         }
+
         let isPossible = text.utf8.first == UInt8(ascii: "/") || besidesNames && !text.utf8.contains(UInt8(ascii: "/"))
         return isPossible ? nil : text
     }

@@ -85,9 +85,12 @@ public enum WireRateLimit: String, Hashable, Sendable, CaseIterable {
 
     var words: String {
         switch self {
-        case .server: "rate limit exceeded, try again later or against a different server"
-        case .leader: "rate limit exceeded for operation that can only be performed by the leader, try again later"
-        case .rpc: "RPC rate limit exceeded"
+        case .server:
+            "rate limit exceeded, try again later or against a different server"
+        case .leader:
+            "rate limit exceeded for operation that can only be performed by the leader, try again later"
+        case .rpc:
+            "RPC rate limit exceeded"
         }
     }
 }
@@ -106,12 +109,19 @@ extension WireAction: JSONWritable {
 
     init(json: JSONValue, at path: String) throws(SettingError) {
         switch json {
-        case .string(let name): try self.init(name, .object([]), at: path)
+        case .string(let name):
+            try self.init(name, .object([]), at: path)
         case .object(let members) where members.count == 1:
-            try self.init(members[0].name, members[0].value.isNull ? .object([]) : members[0].value, at: path)
+            try self.init(
+                members[0].name,
+                members[0].value.isNull ? .object([]) : members[0].value,
+                at: path
+            )
         default:
             throw SettingError(
-                #"must be the name of an action, or an object such as {"delay": {"fixed": "2s"}}"#, field: path)
+                #"must be the name of an action, or an object such as {"delay": {"fixed": "2s"}}"#,
+                field: path
+            )
         }
     }
 
@@ -120,8 +130,11 @@ extension WireAction: JSONWritable {
         guard let action = try WireAction(name, reading: &object) else {
             throw SettingError(
                 "unknown action \(JSONValue.string(name).shownInErrors); the actions are "
-                    + Self.names.joined(separator: ", "), field: path)
+                    + Self.names.joined(separator: ", "),
+                field: path
+            )
         }
+
         self = action
         try object.finish()
     }
@@ -129,7 +142,11 @@ extension WireAction: JSONWritable {
     func write(to json: inout JSONWriter) {
         var options = JSONWriter()
         options.object { writeFields(to: &$0) }
-        if options.bytes.count == 2 { return json.string(name) }
+
+        if options.bytes.count == 2 {
+            return json.string(name)
+        }
+
         json.object { json in
             json.key(name)
             json.raw(options.bytes)
@@ -137,23 +154,32 @@ extension WireAction: JSONWritable {
     }
 
     /// Throws if the value has no valid JSON form.
-    func check(at path: String) throws(SettingError) { _ = try WireAction(json: JSONWriter.document(write), at: path) }
+    func check(at path: String) throws(SettingError) {
+        _ = try WireAction(json: JSONWriter.document(write), at: path)
+    }
 
     static let schema = Schema.oneOf(
         [.text(forms.filter { !$0.members.contains(where: \.isRequired) }.map(\.name))]
             + forms.filter { !$0.members.isEmpty }.map { form in
                 .object([.init(form.name, .object(form.members), form.summary + ".")])
-            })
+            }
+    )
 }
 
 // MARK: Headers
 
 extension Field<[String]> {
     static let headerNames = Self(
-        "names", .list(.text()), "The headers' names.", else: nil, write: { $0.write(to: &$1) }
+        "names",
+        .list(.text()),
+        "The headers' names.",
+        else: nil,
+        write: { $0.write(to: &$1) }
     ) { object in
         let names = try object.texts("names", upTo: 64)
-        for name in names ?? [] { try WireField(name, "").check(in: object) }
+        for name in names ?? [] {
+            try WireField(name, "").check(in: object)
+        }
         return names
     }
 }
@@ -168,10 +194,19 @@ extension Field<[WireField]> {
                 }
             }
         }
-        return Self("headers", .any, "An object with the headers' names and values.", else: standard, write: write) {
-            object in
+
+        return Self(
+            "headers",
+            .any,
+            "An object with the headers' names and values.",
+            else: standard,
+            write: write
+        ) { object in
             guard var headers = try object.object("headers") else { return nil }
-            guard headers.rest.count <= 64 else { throw object.error("headers", "must have at most 64 headers") }
+            guard headers.rest.count <= 64 else {
+                throw object.error("headers", "must have at most 64 headers")
+            }
+
             return try headers.rest.map { name in
                 let field = WireField(name, try headers.text(name) ?? "")
                 try field.check(in: object)
@@ -185,14 +220,20 @@ extension WireField {
     /// Refuses a header that would break the message itself.
     fileprivate func check(in object: StrictObject) throws(SettingError) {
         guard (1...256).contains(name.utf8.count), name.utf8.allSatisfy(\.isTokenByte) else {
-            throw SettingError("\(JSONValue.string(name).shownInErrors) is not a valid header name", field: object.path)
+            throw SettingError(
+                "\(JSONValue.string(name).shownInErrors) is not a valid header name",
+                field: object.path
+            )
         }
         guard value.utf8.allSatisfy(\.isHeaderValueByte) else {
             throw SettingError("the value of \(name) is not a valid header value", field: object.path)
         }
+
         for owned in ["Content-Length", "Transfer-Encoding"] where name.equalsIgnoringASCIICase(owned) {
             throw SettingError(
-                "\(owned) cannot be changed; use wrong_length for a wrong Content-Length", field: object.path)
+                "\(owned) cannot be changed; use wrong_length for a wrong Content-Length",
+                field: object.path
+            )
         }
     }
 }
@@ -208,14 +249,18 @@ public enum WireDelay: Hashable, Sendable {
 
     func draw(from random: inout SeededRandom) -> Duration {
         switch self {
-        case .fixed(let duration): return max(.zero, duration)
-        case .uniform(let range): return max(.zero, random.duration(in: range))
+        case .fixed(let duration):
+            return max(.zero, duration)
+        case .uniform(let range):
+            return max(.zero, random.duration(in: range))
         case .normal(let mean, let deviation):
             // The sum of twelve uniform draws is close to a normal distribution. Integers give the same result
             // everywhere.
             let unit: Int64 = 1 << 20
             var sum = -6 * unit
-            for _ in 0..<12 { sum += Int64(random.below(UInt64(unit))) }
+            for _ in 0..<12 {
+                sum += Int64(random.below(UInt64(unit)))
+            }
             let (high, low) = deviation.nanoseconds.multipliedFullWidth(by: sum)
             let offset = high << 44 | Int64(bitPattern: UInt64(low >> 20))
             return max(.zero, mean + .nanoseconds(offset))

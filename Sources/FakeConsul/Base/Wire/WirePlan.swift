@@ -47,30 +47,50 @@ struct WirePlan {
 
     init(_ rule: WireRule) throws(SettingError) {
         carriesOut = rule.carriesOut
-        do throws(SettingError) { try rule.match.check() } catch { throw SettingError(error.reason, field: "match") }
+        do throws(SettingError) {
+            try rule.match.check()
+        } catch {
+            throw SettingError(error.reason, field: "match")
+        }
+
         guard rule.after >= 0 else { throw SettingError("must be at least 0", field: "after") }
         guard rule.count ?? 1 > 0 else { throw SettingError("must be at least 1", field: "count") }
-        guard rule.lifetime ?? .zero >= .zero else { throw SettingError("must be at least 0s", field: "for") }
-        guard !rule.actions.isEmpty else { throw SettingError("must have at least one action", field: "actions") }
+        guard rule.lifetime ?? .zero >= .zero else {
+            throw SettingError("must be at least 0s", field: "for")
+        }
+        guard !rule.actions.isEmpty else {
+            throw SettingError("must have at least one action", field: "actions")
+        }
         guard rule.actions.count <= Self.mostActions else {
             throw SettingError("must have at most \(Self.mostActions) actions", field: "actions")
         }
+
         for (number, action) in rule.actions.enumerated() {
             try action.check(at: "actions[\(number)]")
             guard add(action) else {
-                throw SettingError("conflicts with an earlier action", field: "actions[\(number)].\(action.name)")
+                throw SettingError(
+                    "conflicts with an earlier action",
+                    field: "actions[\(number)].\(action.name)"
+                )
             }
         }
+
         switch start {
         case .hang, .refuse:
             guard rule.actions.count == 1 else {
-                throw SettingError("hang and refuse cannot be combined with other actions", field: "actions")
+                throw SettingError(
+                    "hang and refuse cannot be combined with other actions",
+                    field: "actions"
+                )
             }
-        case .consul, .answer, .limit: break
+        case .consul, .answer, .limit:
+            break
         }
+
         if case .refuse = start, !rule.concernsConnections {
             throw SettingError(
-                "only works with match.agent and for: a refused connection sends no request", field: "actions[0].refuse"
+                "only works with match.agent and for: a refused connection sends no request",
+                field: "actions[0].refuse"
             )
         }
     }
@@ -84,38 +104,62 @@ struct WirePlan {
         case .drip(let bytes, let every):
             guard drip == nil, case .whole = manner else { return false }
             drip = (bytes, every)
-        case .answer(let status, let body, let headers): return begin(.answer(WireResponse(status, body, headers)))
-        case .htmlPage(let status): return begin(.answer(.htmlPage(status)))
-        case .aclNotFound: return begin(.answer(.aclNotFound))
+        case .answer(let status, let body, let headers):
+            return begin(.answer(WireResponse(status, body, headers)))
+        case .htmlPage(let status):
+            return begin(.answer(.htmlPage(status)))
+        case .aclNotFound:
+            return begin(.answer(.aclNotFound))
         case .rateLimit(let rate, let kind):
             return begin(.limit(perSecond: rate, WireResponse(kind.status.code, kind.words)))
-        case .hang: return begin(.hang)
-        case .refuse: return begin(.refuse)
-        case .answerEarly(let after): return interrupt(after, .early)
-        case .tokenDies(let after, .forbidden): return interrupt(after, .answer(.aclNotFound))
-        case .tokenDies(let after, .emptyList): return interrupt(after, .answer(.emptyArray))
+        case .hang:
+            return begin(.hang)
+        case .refuse:
+            return begin(.refuse)
+        case .answerEarly(let after):
+            return interrupt(after, .early)
+        case .tokenDies(let after, .forbidden):
+            return interrupt(after, .answer(.aclNotFound))
+        case .tokenDies(let after, .emptyList):
+            return interrupt(after, .answer(.emptyArray))
         case .staleAnswer:
             guard !repeatsAnswers else { return false }
             repeatsAnswers = true
-        case .aclFilter: hidesData = true
+        case .aclFilter:
+            hidesData = true
         case .indexBack(let by):
             rewrites.append { WireRewrite.indexBack(by, &$0, $1.blockingIndex) }
             return interrupt(.zero, .early) || interrupt != nil
-        case .emptyList: rewrites.append { WireRewrite.emptyList(&$0, for: $1) }
-        case .indexZero: rewrites.append { response, _ in WireRewrite.indexZero(&response) }
+        case .emptyList:
+            rewrites.append { WireRewrite.emptyList(&$0, for: $1) }
+        case .indexZero:
+            rewrites.append { response, _ in WireRewrite.indexZero(&response) }
         case .dropHeaders(let names):
-            rewrites.append { response, _ in for name in names { response.headers[HTTPHeader(name)] = nil } }
+            rewrites.append { response, _ in
+                for name in names {
+                    response.headers[HTTPHeader(name)] = nil
+                }
+            }
         case .setHeaders(let fields):
             rewrites.append { response, _ in
-                for field in fields { WireRewrite.replace(HTTPHeader(field.name), field.value, in: &response.headers) }
+                for field in fields {
+                    WireRewrite.replace(HTTPHeader(field.name), field.value, in: &response.headers)
+                }
             }
-        case .truncateBody(let bytes): rewrites.append { response, _ in WireRewrite.truncate(&response, after: bytes) }
-        case .cutGzip: rewrites.append { WireRewrite.cutGzip(&$0, for: $1) }
-        case .wrongLength(let by): return end(.wrongLength(by: by))
-        case .reset(let bytes): return end(.reset(afterBytes: bytes))
-        case .emptyReply: return end(.emptyReply)
-        case .garbage(let bytes): return end(.garbage(bytes: bytes))
+        case .truncateBody(let bytes):
+            rewrites.append { response, _ in WireRewrite.truncate(&response, after: bytes) }
+        case .cutGzip:
+            rewrites.append { WireRewrite.cutGzip(&$0, for: $1) }
+        case .wrongLength(let by):
+            return end(.wrongLength(by: by))
+        case .reset(let bytes):
+            return end(.reset(afterBytes: bytes))
+        case .emptyReply:
+            return end(.emptyReply)
+        case .garbage(let bytes):
+            return end(.garbage(bytes: bytes))
         }
+
         return true
     }
 
@@ -169,19 +213,31 @@ struct WireResponse: Sendable {
             </html>
 
             """
-        return WireResponse(status, page, [WireField("Content-Type", "text/html")], looksLikeConsul: false)
+
+        return WireResponse(
+            status,
+            page,
+            [WireField("Content-Type", "text/html")],
+            looksLikeConsul: false
+        )
     }
 }
 
 /// Applies a rule's actions to Consul's answers.
 enum WireRewrite {
     static func apply(_ rewrites: [WirePlan.Rewrite], to response: inout Response, for request: Request) {
-        for rewrite in rewrites { rewrite(&response, request) }
-        if !rewrites.isEmpty { response.headers[.contentLength] = nil }
+        for rewrite in rewrites {
+            rewrite(&response, request)
+        }
+        if !rewrites.isEmpty {
+            response.headers[.contentLength] = nil
+        }
     }
 
     static func indexZero(_ response: inout Response) {
-        if response.headers[.consulIndex] != nil { replace(.consulIndex, "0", in: &response.headers) }
+        if response.headers[.consulIndex] != nil {
+            replace(.consulIndex, "0", in: &response.headers)
+        }
     }
 
     static func truncate(_ response: inout Response, after bytes: Int?) {
@@ -211,15 +267,26 @@ enum WireRewrite {
     /// Empties a list as Consul does if it finds nothing. For keys, that is a 404, except in the list of all.
     static func emptyList(_ response: inout Response, for request: Request) {
         guard request.method == .get, response.status == .ok else { return }
+
         let root = Array("/v1/kv/".utf8)
-        if request.path.starts(with: root), request.path.count > root.count || !request.query.has("keys") {
+        if request.path.starts(with: root),
+            request.path.count > root.count || !request.query.has("keys")
+        {
             response.status = .notFound
             response.body = []
-            for header in [HTTPHeader.contentEncoding, .contentSecurityPolicy, .contentType, .contentTypeOptions] {
+
+            for header in [
+                HTTPHeader.contentEncoding,
+                .contentSecurityPolicy,
+                .contentType,
+                .contentTypeOptions,
+            ] {
                 response.headers[header] = nil
             }
+
             return
         }
+
         expand(&response)
         let end: [UInt8] = response.body.last == UInt8(ascii: "\n") ? [UInt8(ascii: "\n")] : []
         if response.body.first == UInt8(ascii: "[") {
@@ -242,7 +309,10 @@ enum WireRewrite {
     private static func expand(_ response: inout Response) {
         guard response.headers[.contentEncoding] != nil,
             let body = try? Gzip.decompress(response.body, limit: 256 << 20)
-        else { return }
+        else {
+            return
+        }
+
         response.body = body
         response.headers[.contentEncoding] = nil
     }

@@ -32,8 +32,14 @@ public struct WireRule: Hashable, Sendable {
     public var alsoWaiting: Bool
 
     public init(
-        _ id: String = "", _ match: RequestMatch = .all, _ actions: WireAction..., probability: Ratio = .always,
-        after: Int = 0, count: Int? = nil, for lifetime: Duration? = nil, carriesOut: Bool = false,
+        _ id: String = "",
+        _ match: RequestMatch = .all,
+        _ actions: WireAction...,
+        probability: Ratio = .always,
+        after: Int = 0,
+        count: Int? = nil,
+        for lifetime: Duration? = nil,
+        carriesOut: Bool = false,
         alsoWaiting: Bool = false
     ) {
         self.id = id
@@ -67,12 +73,18 @@ extension WireRule {
     private static let mostRequests = 1_000_000_000
 
     /// Reads a rule. Every error names its field.
-    package init(json body: [UInt8]) throws(SettingError) { try self.init(StrictObject(body)) }
+    package init(json body: [UInt8]) throws(SettingError) {
+        try self.init(StrictObject(body))
+    }
 
     init(_ object: StrictObject) throws(SettingError) {
         var object = object
         self.init(try object.text("id", upTo: 128) ?? "")
-        if let value = object.take("match") { match = try RequestMatch(json: value, at: object.field("match")) }
+
+        if let value = object.take("match") {
+            match = try RequestMatch(json: value, at: object.field("match"))
+        }
+
         actions = try Self.actions(&object)
         probability = try object.ratio("probability") ?? .always
         after = try object.integer("after", in: 0...Self.mostRequests) ?? 0
@@ -81,7 +93,10 @@ extension WireRule {
         carriesOut = try object.bool("carried_out") ?? false
         alsoWaiting = try object.bool("also_waiting") ?? false
         try object.finish()
-        do throws(SettingError) { _ = try WirePlan(self) } catch {
+
+        do throws(SettingError) {
+            _ = try WirePlan(self)
+        } catch {
             throw SettingError(error.reason, field: object.place(of: error.field))
         }
     }
@@ -93,25 +108,49 @@ extension WireRule {
             guard list == nil else { throw object.error("actions", "cannot be combined with action") }
             return [try WireAction(json: one, at: object.field("action"))]
         }
-        return try (list ?? []).map { (path, value) throws(SettingError) in try WireAction(json: value, at: path) }
+
+        return try (list ?? []).map { (path, value) throws(SettingError) in
+            try WireAction(json: value, at: path)
+        }
     }
 
     package var json: JSONValue { JSONWriter.document(write) }
 
-    func write(to json: inout JSONWriter) { json.object { writeFields(to: &$0) } }
+    func write(to json: inout JSONWriter) {
+        json.object { writeFields(to: &$0) }
+    }
 
     func writeFields(to json: inout JSONWriter) {
-        if !id.isEmpty { json.member("id", id) }
+        if !id.isEmpty {
+            json.member("id", id)
+        }
+
         json.member("match", match)
         json.member("actions", actions)
+
         if probability != .always {
             json.key("probability")
-            if let number = probability.number { json.double(number) } else { json.string(probability.text) }
+            if let number = probability.number {
+                json.double(number)
+            } else {
+                json.string(probability.text)
+            }
         }
-        if after > 0 { json.member("after", after) }
-        if let count { json.member("count", count) }
-        if let lifetime { json.member("for", lifetime) }
-        if carriesOut { json.member("carried_out", true) }
-        if alsoWaiting { json.member("also_waiting", true) }
+
+        if after > 0 {
+            json.member("after", after)
+        }
+        if let count {
+            json.member("count", count)
+        }
+        if let lifetime {
+            json.member("for", lifetime)
+        }
+        if carriesOut {
+            json.member("carried_out", true)
+        }
+        if alsoWaiting {
+            json.member("also_waiting", true)
+        }
     }
 }

@@ -17,7 +17,14 @@ struct WireRuleTable {
         fileprivate var memory = WireMemory()
 
         var isSpent: Bool { rule.count.map { acted >= $0 } ?? false }
-        var refuses: Bool { if case .refuse = plan.start { true } else { false } }
+
+        var refuses: Bool {
+            if case .refuse = plan.start {
+                true
+            } else {
+                false
+            }
+        }
 
         func write(to json: inout JSONWriter) {
             json.object { json in
@@ -42,7 +49,9 @@ struct WireRuleTable {
     private var lastSerial: UInt64 = 0
     static let mostRules = 1000
 
-    init(random: SeededRandom) { self.random = random }
+    init(random: SeededRandom) {
+        self.random = random
+    }
 
     var isEmpty: Bool { entries.isEmpty }
 
@@ -53,24 +62,42 @@ struct WireRuleTable {
         guard entries.count < Self.mostRules else {
             throw SettingError("there are already \(Self.mostRules) rules: remove some first")
         }
-        if rule.id.isEmpty { rule.id = freeID() }
-        guard entry(rule.id) == nil else {
-            throw SettingError("there is already a rule \(JSONValue.string(rule.id).shownInErrors)", field: "id")
+
+        if rule.id.isEmpty {
+            rule.id = freeID()
         }
+
+        guard entry(rule.id) == nil else {
+            throw SettingError(
+                "there is already a rule \(JSONValue.string(rule.id).shownInErrors)",
+                field: "id"
+            )
+        }
+
         lastSerial += 1
         let entry = Entry(
-            rule: rule, plan: plan, serial: lastSerial, addedAt: now, random: random.fork("rule \(lastSerial)"))
+            rule: rule,
+            plan: plan,
+            serial: lastSerial,
+            addedAt: now,
+            random: random.fork("rule \(lastSerial)")
+        )
+
         entries.append(entry)
         return entry
     }
 
     private func freeID() -> String {
         var number = lastSerial + 1
-        while entry("rule-\(number)") != nil { number += 1 }
+        while entry("rule-\(number)") != nil {
+            number += 1
+        }
         return "rule-\(number)"
     }
 
-    func entry(_ id: String) -> Entry? { entries.first { $0.rule.id == id } }
+    func entry(_ id: String) -> Entry? {
+        entries.first { $0.rule.id == id }
+    }
 
     mutating func remove(_ id: String) -> Entry? {
         entries.firstIndex { $0.rule.id == id }.map { entries.remove(at: $0) }
@@ -89,22 +116,42 @@ struct WireRuleTable {
     ///
     /// - Parameter serial: The only rule to try; nil for all.
     mutating func hit(
-        _ request: Request, agent: String, isInstance: Bool = false, at now: Instant, only serial: UInt64? = nil
+        _ request: Request,
+        agent: String,
+        isInstance: Bool = false,
+        at now: Instant,
+        only serial: UInt64? = nil
     ) -> Hit? {
         let facts = RequestFacts(
-            method: request.method.name, path: request.path, query: request.query, agent: agent,
-            client: request.remoteAddress, token: .secret(request.sentToken))
+            method: request.method.name,
+            path: request.path,
+            query: request.query,
+            agent: agent,
+            client: request.remoteAddress,
+            token: .secret(request.sentToken)
+        )
+
         for index in entries.indices where !entries[index].refuses && !entries[index].isSpent {
-            if let serial, entries[index].serial != serial { continue }
+            if let serial, entries[index].serial != serial {
+                continue
+            }
+
             guard entries[index].rule.match.concerns(agent, isInstance: isInstance),
                 entries[index].rule.match.matches(facts)
-            else { continue }
+            else {
+                continue
+            }
+
             entries[index].matched += 1
             guard entries[index].matched > entries[index].rule.after,
                 entries[index].random.chance(entries[index].rule.probability)
-            else { continue }
+            else {
+                continue
+            }
+
             return act(index, request, at: now)
         }
+
         return nil
     }
 
@@ -113,14 +160,23 @@ struct WireRuleTable {
         var hit = Hit(rule: entries[index].rule.id, serial: entries[index].serial, plan: plan)
         if case .limit(let rate, _) = plan.start {
             let client = Request.host(of: request.remoteAddress)
-            if entries[index].limiter.admits(client, perSecond: rate, at: now) { return nil }
+            if entries[index].limiter.admits(client, perSecond: rate, at: now) {
+                return nil
+            }
         }
+
         if plan.repeatsAnswers {
             let key = WireMemory.key(of: request)
             hit.remembered = entries[index].memory[key]
-            if hit.remembered == nil { hit.remembersAs = key }
+            if hit.remembered == nil {
+                hit.remembersAs = key
+            }
         }
-        if hit.remembersAs == nil { entries[index].acted += 1 }
+
+        if hit.remembersAs == nil {
+            entries[index].acted += 1
+        }
+
         return hit
     }
 
@@ -139,7 +195,9 @@ struct WireMemory {
 
     /// A key that is equal for requests that differ only in their blocking parameters.
     static func key(of request: Request) -> String {
-        let parameters = request.query.pairs.filter { $0.name != "index" && $0.name != "wait" && $0.name != "hash" }
+        let parameters = request.query.pairs.filter {
+            $0.name != "index" && $0.name != "wait" && $0.name != "hash"
+        }
         return request.method.name + " " + request.rawPath + "?" + QueryParameters(pairs: parameters).encoded + " "
             + TokenMark(request.sentToken).text
     }
@@ -147,8 +205,14 @@ struct WireMemory {
     subscript(key: String) -> Response? { answers[key] }
 
     mutating func keep(_ response: Response, for key: String) {
-        guard answers[key] == nil, answers.count < Self.mostAnswers, response.status.code < 500 else { return }
+        guard answers[key] == nil,
+            answers.count < Self.mostAnswers,
+            response.status.code < 500
+        else {
+            return
+        }
         guard bytes + response.body.count <= Self.mostBytes else { return }
+
         bytes += response.body.count
         answers[key] = response
     }
@@ -163,8 +227,12 @@ struct WireLimiter {
 
     mutating func admits(_ client: Substring, perSecond rate: Int, at now: Instant) -> Bool {
         guard rate > 0 else { return false }
+
         let full = Int64(rate) * Self.cost
-        if buckets.count >= Self.mostClients, buckets[client] == nil { buckets = [:] }
+        if buckets.count >= Self.mostClients, buckets[client] == nil {
+            buckets = [:]
+        }
+
         var (left, at) = buckets[client] ?? (full, now)
         let (gain, overflow) = (now - at).nanoseconds.multipliedReportingOverflow(by: Int64(rate))
         left = overflow ? full : min(full, left &+ max(0, gain))

@@ -40,7 +40,9 @@ struct AgentIdentity: Sendable {
     }
 
     /// True if the cluster takes both for the same node.
-    func isSameNode(as other: AgentIdentity) -> Bool { nodeName == other.nodeName && datacenter == other.datacenter }
+    func isSameNode(as other: AgentIdentity) -> Bool {
+        nodeName == other.nodeName && datacenter == other.datacenter
+    }
 
     /// Changes a client agent's address to one that no other agent has.
     mutating func move() {
@@ -57,5 +59,7 @@ struct ListenerAddresses: Sendable, BinaryRecord {
     var https: [String] = []
     var dns: [String] = []
 
-    mutating func fields(_ io: inout some BinaryFields) { io(&http, &https, &dns) }
+    mutating func fields(_ io: inout some BinaryFields) {
+        io(&http, &https, &dns)
+    }
 }

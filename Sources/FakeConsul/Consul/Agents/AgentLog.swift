@@ -11,7 +11,9 @@ struct AgentLog: Sendable {
         /// True if empty values are printed without quotes, as hclog does with values of another type than `string`.
         var hasBareValues = false
 
-        struct Value: Equatable, Sendable { let name, text: String }
+        struct Value: Equatable, Sendable {
+            let name, text: String
+        }
 
         init(_ part: String, _ message: String, _ values: KeyValuePairs<String, String> = [:]) {
             self.part = part
@@ -29,9 +31,13 @@ struct AgentLog: Sendable {
     private var recent = RecentEntries<Entry>(capacity: 512)
     var count: UInt64 { recent.count }
 
-    mutating func append(_ entry: Entry) { recent.append(entry) }
+    mutating func append(_ entry: Entry) {
+        recent.append(entry)
+    }
 
-    func entries(from number: UInt64) -> [Entry] { recent.entries(from: number) }
+    func entries(from number: UInt64) -> [Entry] {
+        recent.entries(from: number)
+    }
 }
 
 /// A list that only keeps its latest entries.
@@ -41,10 +47,16 @@ struct RecentEntries<Entry: Sendable>: Sendable {
     /// The number of entries ever added, which is also the number of the next one.
     private(set) var count: UInt64 = 0
 
-    init(capacity: Int) { self.capacity = capacity }
+    init(capacity: Int) {
+        self.capacity = capacity
+    }
 
     mutating func append(_ entry: Entry) {
-        if ring.count < capacity { ring.append(entry) } else { ring[Int(count % UInt64(capacity))] = entry }
+        if ring.count < capacity {
+            ring.append(entry)
+        } else {
+            ring[Int(count % UInt64(capacity))] = entry
+        }
         count += 1
     }
 
@@ -71,13 +83,20 @@ extension AgentLog.Entry {
         bytes += line.part.utf8
         bytes += ": ".utf8
         bytes += line.message.utf8
-        if !line.values.isEmpty { bytes.append(UInt8(ascii: ":")) }
+
+        if !line.values.isEmpty {
+            bytes.append(UInt8(ascii: ":"))
+        }
+
         for value in line.values {
             bytes.append(UInt8(ascii: " "))
             bytes += value.name.utf8
             bytes.append(UInt8(ascii: "="))
-            if !value.text.isEmpty || !line.hasBareValues { bytes += Self.quoted(value.text).utf8 }
+            if !value.text.isEmpty || !line.hasBareValues {
+                bytes += Self.quoted(value.text).utf8
+            }
         }
+
         return bytes
     }
 
@@ -85,15 +104,19 @@ extension AgentLog.Entry {
         var json = JSONWriter()
         var members = line.values.map { (name: $0.name, text: $0.text) }
         members += [
-            ("@level", level.name), ("@message", line.message), ("@module", line.part),
+            ("@level", level.name),
+            ("@message", line.message),
+            ("@module", line.part),
             ("@timestamp", Self.microseconds(time)),
         ]
+
         json.object { json in
             for member in members.sorted(by: { $0.name.precedesInBytes($1.name) }) {
                 json.key(member.name)
                 json.string(member.text)
             }
         }
+
         return json.bytes
     }
 
@@ -109,11 +132,13 @@ extension AgentLog.Entry {
         bytes.append(UInt8(ascii: "."))
         var rest = (time.nanoseconds % 1_000_000_000 + 1_000_000_000) % 1_000_000_000
         var weight: Int64 = 100_000_000
+
         for _ in 0..<digits {
             bytes.append(UInt8(ascii: "0") + UInt8(rest / weight))
             rest %= weight
             weight /= 10
         }
+
         bytes.append(UInt8(ascii: "Z"))
     }
 

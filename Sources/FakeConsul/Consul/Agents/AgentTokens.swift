@@ -33,11 +33,16 @@ extension AgentTokens.Kind {
         case "dns", "dns_token":
             guard release.has(.dnsToken) else { return nil }
             self = .dns
-        case "acl_token": self = .user
-        case "acl_agent_token": self = .agent
-        case "acl_agent_master_token", "agent_master": self = .agentRecovery
-        case "acl_replication_token": self = .replication
-        default: self.init(rawValue: name)
+        case "acl_token":
+            self = .user
+        case "acl_agent_token":
+            self = .agent
+        case "acl_agent_master_token", "agent_master":
+            self = .agentRecovery
+        case "acl_replication_token":
+            self = .replication
+        default:
+            self.init(rawValue: name)
         }
     }
 }
@@ -55,15 +60,21 @@ extension AgentTokens {
                 json.string(self[kind])
             }
         }
+
         return json.bytes
     }
 
     mutating func load(_ file: [UInt8]) {
         guard let document = JSONValue.reading(file) else { return }
+
         for kind in Kind.allCases {
             var token = document[kind.rawValue]?.text ?? ""
-            if kind == .agentRecovery && token.isEmpty { token = document.text("agent_master") }
-            if !token.isEmpty { _ = set(kind, to: token) }
+            if kind == .agentRecovery && token.isEmpty {
+                token = document.text("agent_master")
+            }
+            if !token.isEmpty {
+                _ = set(kind, to: token)
+            }
         }
     }
 }

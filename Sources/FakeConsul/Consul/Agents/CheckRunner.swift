@@ -27,8 +27,14 @@ struct CheckRunner: Sendable {
 
     var probedType: CheckType {
         guard let proxyTarget else { return type }
+
         var type = type
-        if kind == .http { type.http = proxyTarget } else { type.grpc = proxyTarget }
+        if kind == .http {
+            type.http = proxyTarget
+        } else {
+            type.grpc = proxyTarget
+        }
+
         return type
     }
 
@@ -60,18 +66,26 @@ struct CheckRunners: Sendable {
     /// The runner of a check's latest registration.
     subscript(_ id: String) -> CheckRunner? { byID[id]?.last }
 
-    subscript(_ id: String, _ kind: CheckType.Kind) -> CheckRunner? { byID[id]?.first { $0.kind == kind } }
+    subscript(_ id: String, _ kind: CheckType.Kind) -> CheckRunner? {
+        byID[id]?.first { $0.kind == kind }
+    }
 
     /// The runner with this number; nil if it has been stopped. Only running ones can be changed.
     subscript(_ run: CheckRun) -> CheckRunner? {
         get { byID[run.checkID]?.first { $0.run == run } }
         set {
-            guard let newValue, let position = byID[run.checkID]?.firstIndex(where: { $0.run == run }) else { return }
+            guard let newValue,
+                let position = byID[run.checkID]?.firstIndex(where: { $0.run == run })
+            else {
+                return
+            }
             byID[run.checkID]?[position] = newValue
         }
     }
 
-    mutating func add(_ runner: CheckRunner) { byID[runner.run.checkID] = (byID[runner.run.checkID] ?? []) + [runner] }
+    mutating func add(_ runner: CheckRunner) {
+        byID[runner.run.checkID] = (byID[runner.run.checkID] ?? []) + [runner]
+    }
 
     mutating func remove(_ id: String, _ kind: CheckType.Kind? = nil) -> [CheckRunner] {
         guard let known = byID[id] else { return [] }
@@ -92,7 +106,10 @@ struct CheckThreshold: Equatable, Sendable {
     init(_ type: CheckType) {
         successBeforePassing = type.successBeforePassing
         failuresBeforeWarning =
-            type.failuresBeforeWarning == 0 ? type.failuresBeforeCritical : type.failuresBeforeWarning
+            type.failuresBeforeWarning == 0
+            ? type.failuresBeforeCritical
+            : type.failuresBeforeWarning
+
         failuresBeforeCritical = type.failuresBeforeCritical
         successes = successBeforePassing
         failures = failuresBeforeCritical
@@ -106,9 +123,14 @@ struct CheckThreshold: Equatable, Sendable {
             failures = 0
             return successes >= successBeforePassing ? status : nil
         }
+
         failures &+= 1
         successes = 0
-        if failures >= failuresBeforeCritical { return .critical }
+
+        if failures >= failuresBeforeCritical {
+            return .critical
+        }
+
         return failures >= failuresBeforeWarning ? .warning : nil
     }
 }
@@ -122,7 +144,9 @@ extension ProbeRequest {
         let tls = ProbeTLS(
             skipsVerification: type.tlsSkipsVerify,
             serverName: type.tlsServerName.isEmpty ? agentName ?? "" : type.tlsServerName,
-            usesAgentTLS: agentName != nil)
+            usesAgentTLS: agentName != nil
+        )
+
         switch kind {
         case .ttl, .alias, .osService, .docker: return nil
         case .http: self.init(kind: .http(HTTPProbe(type, tls)))
@@ -132,6 +156,7 @@ extension ProbeRequest {
         case .h2Ping: self.init(kind: .h2Ping(address: type.h2Ping, tls: type.h2PingUsesTLS ? tls : nil))
         case .grpc: self.init(kind: .grpc(target: type.grpc, tls: type.grpcUsesTLS ? tls : nil))
         }
+
         timeout = type.timeout
         self.outputMaxSize = outputMaxSize
     }
@@ -140,9 +165,13 @@ extension ProbeRequest {
 extension HTTPProbe {
     fileprivate init(_ type: CheckType, _ tls: ProbeTLS) {
         self.init(
-            url: type.http, method: type.method,
-            headers: type.header.pairs.map { HTTPProbeHeader(name: $0.key, values: $0.value) }, body: type.body,
-            disablesRedirects: type.disablesRedirects, tls: tls)
+            url: type.http,
+            method: type.method,
+            headers: type.header.pairs.map { HTTPProbeHeader(name: $0.key, values: $0.value) },
+            body: type.body,
+            disablesRedirects: type.disablesRedirects,
+            tls: tls
+        )
     }
 }
 
@@ -167,26 +196,41 @@ struct CheckAlias: Sendable {
 
     /// Returns the worst status of the node's own checks and those of the service; other services do not count. A
     /// service without checks must at least exist, otherwise the alias is critical.
-    func evaluate(_ checks: [HealthCheck], serviceExists: Bool) -> (status: HealthStatus, output: String) {
+    func evaluate(
+        _ checks: [HealthCheck],
+        serviceExists: Bool
+    ) -> (status: HealthStatus, output: String) {
         var status = HealthStatus.passing
         var output = "No checks found."
         var isServiceFound = false
         for check in checks {
-            if !node.isEmpty && !node.isSameName(as: check.node) { continue }
+            if !node.isEmpty && !node.isSameName(as: check.node) {
+                continue
+            }
+
             let isOfService = check.serviceID.hasSameBytes(as: serviceID)
-            if !check.serviceID.isEmpty && !isOfService { continue }
-            if isOfService { isServiceFound = true }
+            if !check.serviceID.isEmpty && !isOfService {
+                continue
+            }
+            if isOfService {
+                isServiceFound = true
+            }
+
             if check.status == .critical || check.status == .warning {
                 status = check.status
                 output = "Aliased check \(GoQuote.quote(check.name)) failing: \(check.output)"
-                if status == .critical { break }
+                if status == .critical {
+                    break
+                }
             } else if status == .passing {
                 output = "All checks passing."
             }
         }
+
         if !isServiceFound && !serviceExists {
             return (.critical, "Service \(serviceID) could not be found on node \(node)")
         }
+
         return (status, Self.cut(output))
     }
 

@@ -17,25 +17,47 @@ extension LocalAgent {
         if !check.serviceID.isEmpty && state.service(check.serviceID) == nil {
             throw .internal("ServiceID \(GoQuote.quote(check.serviceID)) does not exist")
         }
+
         let known = state.check(check.id)
-        defer { if let known { state.update(check: check.id, status: known.status, output: known.output, at: now) } }
-        do throws(ConsulError) { try startRunner(for: &check, registration, at: now) } catch {
+        defer {
+            if let known {
+                state.update(check: check.id, status: known.status, output: known.output, at: now)
+            }
+        }
+
+        do throws(ConsulError) {
+            try startRunner(for: &check, registration, at: now)
+        } catch {
             state.removeCheck(check.id)
             throw error
         }
-        let refusal = state.add(check, token: registration.token, isLocallyDefined: registration.isLocallyDefined)
-        if let refusal { throw .internal(refusal) }
+
+        let refusal = state.add(
+            check,
+            token: registration.token,
+            isLocallyDefined: registration.isLocallyDefined
+        )
+
+        if let refusal {
+            throw .internal(refusal)
+        }
+
         persist(registration, as: check)
     }
 
     mutating func remove(check id: String, keepingFiles: Bool = false) {
-        if let serviceID = state.check(id)?.serviceID, !serviceID.isEmpty { state.note(.touched(service: serviceID)) }
+        if let serviceID = state.check(id)?.serviceID, !serviceID.isEmpty {
+            state.note(.touched(service: serviceID))
+        }
+
         stopRunners(of: id)
         state.removeCheck(id)
+
         if !keepingFiles {
             forget(.checks, id: id)
             forget(.checkState, id: id)
         }
+
         log(.debug, "removed check", ["check": id])
     }
 
@@ -45,11 +67,16 @@ extension LocalAgent {
         emit(.schedule(.check(runner.run), at: now + runner.type.ttl))
     }
 
-    mutating func updateTTL(check id: String, status: HealthStatus, output: String, at now: Instant) throws(ConsulError)
-    {
+    mutating func updateTTL(
+        check id: String,
+        status: HealthStatus,
+        output: String,
+        at now: Instant
+    ) throws(ConsulError) {
         guard var runner = runners[id, .ttl] else {
             throw .internal("CheckID \(GoQuote.quote(id)) does not have associated TTL")
         }
+
         log(.debug, "Check status updated", ["check": id, "status": status.name])
         runner.hasClient = true
         runner.lastOutput = runner.cut(output)
@@ -58,79 +85,129 @@ extension LocalAgent {
         emit(.schedule(.check(runner.run), at: now + runner.type.ttl))
         persist(
             PersistedCheckState(
-                checkID: id, status: status, output: runner.lastOutput, expires: (now + runner.type.ttl).seconds))
+                checkID: id,
+                status: status,
+                output: runner.lastOutput,
+                expires: (now + runner.type.ttl).seconds
+            )
+        )
     }
 
     // MARK: Running
 
     /// Starts a check. It replaces a running check with the same ID and kind.
-    mutating func startRunner(for check: inout HealthCheck, _ registration: CheckRegistration, at now: Instant)
-        throws(ConsulError)
-    {
-        if check.id.isEmpty { throw .internal("CheckID missing") }
+    mutating func startRunner(
+        for check: inout HealthCheck,
+        _ registration: CheckRegistration,
+        at now: Instant
+    ) throws(ConsulError) {
+        if check.id.isEmpty {
+            throw .internal("CheckID missing")
+        }
+
         if let service = state.service(check.serviceID) {
             check.serviceName = service.name
             check.serviceTags = service.tags
         }
+
         guard var type = registration.type else { return }
+
         try refuse(type, isLocallyDefined: registration.isLocallyDefined)
         guard let kind = type.kind else { throw .internal("Check type is not valid") }
+
         stopRunners(of: check.id, kind)
         if kind != .ttl && kind != .alias && type.interval < CheckRunner.minInterval {
             log(.warn, "check has interval below minimum", ["check": check.id, "minimum_interval": "1s"])
             type.interval = CheckRunner.minInterval
         }
+
         var runner = makeRunner(check, type, kind, token: registration.token)
         check.exposedPort = try expose(&runner)
         runners.add(runner)
-        if kind == .ttl { restore(&check, at: now) }
+
+        if kind == .ttl {
+            restore(&check, at: now)
+        }
+
         emit(.schedule(.check(runner.run), at: now + firstDelay(of: runner)))
-        if !check.serviceID.isEmpty { state.note(.touched(service: check.serviceID)) }
+        if !check.serviceID.isEmpty {
+            state.note(.touched(service: check.serviceID))
+        }
     }
 
     mutating func stopRunners(of id: String, _ kind: CheckType.Kind? = nil) {
-        if kind == nil { exposed.ports[id] = nil }
+        if kind == nil {
+            exposed.ports[id] = nil
+        }
+
         for runner in runners.remove(id, kind) {
             emit(.cancel(.check(runner.run)))
-            if runner.isProbed { emit(.cancelProbe(runner.run)) }
+            if runner.isProbed {
+                emit(.cancelProbe(runner.run))
+            }
         }
     }
 
     private func refuse(_ type: CheckType, isLocallyDefined: Bool) throws(ConsulError) {
-        if let refusal = type.refusal { throw .internal("Check is not valid: \(refusal)") }
+        if let refusal = type.refusal {
+            throw .internal("Check is not valid: \(refusal)")
+        }
+
         if type.isScript && isLocallyDefined && !settings.checks.enableLocalScripts {
             throw .internal(
                 "Scripts are disabled on this agent; to enable, configure"
-                    + " 'enable_script_checks' or 'enable_local_script_checks' to true")
+                    + " 'enable_script_checks' or 'enable_local_script_checks' to true"
+            )
         }
+
         if type.isScript && !isLocallyDefined && !settings.checks.enableScripts {
             throw .internal(
                 "Scripts are disabled on this agent from remote calls; to enable, configure"
-                    + " 'enable_script_checks' to true")
+                    + " 'enable_script_checks' to true"
+            )
         }
+
         // Consul implements checks of operating system services only on Windows.
-        if type.kind == .osService { throw .internal("not implemented") }
+        if type.kind == .osService {
+            throw .internal("not implemented")
+        }
     }
 
-    private mutating func makeRunner(_ check: HealthCheck, _ type: CheckType, _ kind: CheckType.Kind, token: String)
-        -> CheckRunner
-    {
+    private mutating func makeRunner(
+        _ check: HealthCheck,
+        _ type: CheckType,
+        _ kind: CheckType.Kind,
+        token: String
+    ) -> CheckRunner {
         let size = settings.checks.outputMaxSize
         let limit = size == 0 ? CheckRunner.defaultOutputMaxSize : size
         return CheckRunner(
-            run: CheckRun(checkID: check.id, number: takeRunNumber()), type: type, kind: kind,
-            serviceID: check.serviceID, token: token,
+            run: CheckRun(checkID: check.id, number: takeRunNumber()),
+            type: type,
+            kind: kind,
+            serviceID: check.serviceID,
+            token: token,
             outputMaxSize: type.outputMaxSize > 0 ? min(limit, type.outputMaxSize) : limit,
-            reapAfter: reapAfter(type, check.id), threshold: CheckThreshold(type))
+            reapAfter: reapAfter(type, check.id),
+            threshold: CheckThreshold(type)
+        )
     }
 
     private mutating func reapAfter(_ type: CheckType, _ id: String) -> Duration? {
-        let (wanted, least) = (type.deregisterCriticalServiceAfter, settings.checks.deregisterIntervalMin)
+        let wanted = type.deregisterCriticalServiceAfter
+        let least = settings.checks.deregisterIntervalMin
         guard wanted > .zero else { return nil }
-        if wanted >= least { return wanted }
+
+        if wanted >= least {
+            return wanted
+        }
+
         log(
-            .warn, "check has deregister interval below minimum",
-            ["check": id, "minimum_interval": GoDuration.format(least)])
+            .warn,
+            "check has deregister interval below minimum",
+            ["check": id, "minimum_interval": GoDuration.format(least)]
+        )
+
         return least
     }
 
@@ -145,45 +222,64 @@ extension LocalAgent {
 
     mutating func checkDue(_ run: CheckRun, at now: Instant) {
         guard let runner = runners[run] else { return }
+
         switch runner.kind {
         case .ttl:
             log(.warn, "Check missed TTL, is now critical", ["check": run.checkID])
             state.update(check: run.checkID, status: .critical, output: runner.expiredOutput, at: now)
-        case .alias: runAliasCheck(runner, at: now)
-        default: emit(.probe(run, runner.probedType))
+        case .alias:
+            runAliasCheck(runner, at: now)
+        default:
+            emit(.probe(run, runner.probedType))
         }
     }
 
     mutating func probed(_ run: CheckRun, status: HealthStatus, output: String, at now: Instant) {
         guard var runner = runners[run] else { return }
+
         let new = runner.threshold.receive(status)
         runners[run] = runner
         report(new, of: runner, status)
-        if let new { state.update(check: run.checkID, status: new, output: output, at: now) }
+
+        if let new {
+            state.update(check: run.checkID, status: new, output: output, at: now)
+        }
+
         emit(.schedule(.check(run), at: now + runner.type.interval))
     }
 
     private mutating func report(_ new: HealthStatus?, of runner: CheckRunner, _ status: HealthStatus) {
         let id = runner.run.checkID
         switch new {
-        case .critical?: log(.warn, "Check is now critical", ["check": id])
-        case .warning? where status == .critical: log(.warn, "Check is now warning", ["check": id])
-        case let status?: log(.debug, "Check status updated", ["check": id, "status": status.name])
+        case .critical?:
+            log(.warn, "Check is now critical", ["check": id])
+        case .warning? where status == .critical:
+            log(.warn, "Check is now warning", ["check": id])
+        case let status?:
+            log(.debug, "Check status updated", ["check": id, "status": status.name])
         case nil where status == .critical:
             log(
-                .warn, "Check failed but has not reached warning/failure threshold",
+                .warn,
+                "Check failed but has not reached warning/failure threshold",
                 [
-                    "check": id, "status": status.name, "failure_count": String(runner.threshold.failures),
+                    "check": id,
+                    "status": status.name,
+                    "failure_count": String(runner.threshold.failures),
                     "warning_threshold": String(runner.threshold.failuresBeforeWarning),
                     "failure_threshold": String(runner.threshold.failuresBeforeCritical),
-                ])
+                ]
+            )
         case nil:
             log(
-                .warn, "Check passed but has not reached success threshold",
+                .warn,
+                "Check passed but has not reached success threshold",
                 [
-                    "check": id, "status": status.name, "success_count": String(runner.threshold.successes),
+                    "check": id,
+                    "status": status.name,
+                    "success_count": String(runner.threshold.successes),
                     "success_threshold": String(runner.threshold.successBeforePassing),
-                ])
+                ]
+            )
         }
     }
 
@@ -196,17 +292,35 @@ extension LocalAgent {
             runner.kind == .alias && runner.type.aliasNode.isEmpty
                 && runner.type.aliasService.hasSameBytes(as: serviceID)
         }
-        for alias in aliases { evaluate(alias, at: now) }
+
+        for alias in aliases {
+            evaluate(alias, at: now)
+        }
     }
 
     mutating func runAliasCheck(_ runner: CheckRunner, at now: Instant) {
-        if runner.type.aliasNode.isEmpty { return evaluate(runner, at: now) }
-        emit(.readAlias(check: runner.run, node: runner.type.aliasNode, token: aliasToken(of: runner), minIndex: 0))
+        if runner.type.aliasNode.isEmpty {
+            return evaluate(runner, at: now)
+        }
+
+        emit(
+            .readAlias(
+                check: runner.run,
+                node: runner.type.aliasNode,
+                token: aliasToken(of: runner),
+                minIndex: 0
+            )
+        )
     }
 
     /// Handles the result of reading an aliased node. The next read blocks until something changes.
-    mutating func readAlias(_ run: CheckRun, _ result: Result<AliasedNode, ConsulError>, at now: Instant) {
+    mutating func readAlias(
+        _ run: CheckRun,
+        _ result: Result<AliasedNode, ConsulError>,
+        at now: Instant
+    ) {
         guard var runner = runners[run] else { return }
+
         switch result {
         case .success(let node):
             runner.failedReads = 0
@@ -217,8 +331,12 @@ extension LocalAgent {
             state.update(check: run.checkID, status: status, output: output, at: now)
             emit(
                 .readAlias(
-                    check: run, node: runner.type.aliasNode, token: aliasToken(of: runner), minIndex: max(1, node.index)
-                ))
+                    check: run,
+                    node: runner.type.aliasNode,
+                    token: aliasToken(of: runner),
+                    minIndex: max(1, node.index)
+                )
+            )
         case .failure(let error):
             runner.failedReads += 1
             runners[run] = runner
@@ -230,12 +348,17 @@ extension LocalAgent {
         }
     }
 
-    private func aliasToken(of runner: CheckRunner) -> String { runner.token.isEmpty ? tokens.user : runner.token }
+    private func aliasToken(of runner: CheckRunner) -> String {
+        runner.token.isEmpty ? tokens.user : runner.token
+    }
 
     private mutating func evaluate(_ runner: CheckRunner, at now: Instant) {
         let serviceID = runner.type.aliasService
         let (status, output) = CheckAlias(node: "", serviceID: serviceID).evaluate(
-            state.allChecks, serviceExists: state.services[serviceID] != nil)
+            state.allChecks,
+            serviceExists: state.services[serviceID] != nil
+        )
+
         state.update(check: runner.run.checkID, status: status, output: output, at: now)
         emit(.schedule(.check(runner.run), at: now + Self.refreshInterval))
     }

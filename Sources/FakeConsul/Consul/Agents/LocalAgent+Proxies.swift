@@ -31,11 +31,21 @@ extension LocalAgent {
 
     mutating func followCentralConfig(_ registration: ServiceRegistration) {
         let service = registration.service
-        guard settings.takesCentralConfig, service.takesCentralConfig else { return centralFollowers[service.id] = nil }
+        guard settings.takesCentralConfig,
+            service.takesCentralConfig
+        else {
+            return centralFollowers[service.id] = nil
+        }
+
         let follower = CentralFollower(
-            run: CheckRun(checkID: service.id, number: takeRunNumber()), service: service, token: registration.token,
-            isLocallyDefined: registration.isLocallyDefined, isSidecar: registration.isSidecar,
-            config: registration.centralConfig)
+            run: CheckRun(checkID: service.id, number: takeRunNumber()),
+            service: service,
+            token: registration.token,
+            isLocallyDefined: registration.isLocallyDefined,
+            isSidecar: registration.isSidecar,
+            config: registration.centralConfig
+        )
+
         centralFollowers[service.id] = follower
         ask(for: follower)
     }
@@ -43,21 +53,32 @@ extension LocalAgent {
     private mutating func ask(for follower: CentralFollower) {
         emit(
             .readServiceConfig(
-                follower.run, ServiceConfig.Question(for: follower.service),
+                follower.run,
+                ServiceConfig.Question(for: follower.service),
                 token: follower.token.isEmpty ? tokens.agentOrUser : follower.token,
-                minIndex: follower.config.map { max(1, $0.index) } ?? 0))
+                minIndex: follower.config.map { max(1, $0.index) } ?? 0
+            )
+        )
     }
 
-    mutating func readServiceConfig(_ run: CheckRun, _ result: Result<CentralConfig, ConsulError>, at now: Instant) {
+    mutating func readServiceConfig(
+        _ run: CheckRun,
+        _ result: Result<CentralConfig, ConsulError>,
+        at now: Instant
+    ) {
         guard var follower = centralFollowers[run.checkID], follower.run == run else { return }
+
         switch result {
         case .success(let central):
             let isNews = central.config != follower.config?.config
             follower.config = central
             centralFollowers[run.checkID] = follower
-            if isNews { apply(central.config, to: follower) }
+            if isNews {
+                apply(central.config, to: follower)
+            }
             ask(for: follower)
-        case .failure: emit(.schedule(.serviceConfig(run), at: now + Self.centralRetryDelay))
+        case .failure:
+            emit(.schedule(.serviceConfig(run), at: now + Self.centralRetryDelay))
         }
     }
 
@@ -67,11 +88,20 @@ extension LocalAgent {
     }
 
     private mutating func apply(_ config: ServiceConfig, to follower: CentralFollower) {
-        guard let merged = try? follower.service.merged(with: config), let stored = state.service(follower.service.id),
+        guard let merged = try? follower.service.merged(with: config),
+            let stored = state.service(follower.service.id),
             !stored.isSame(as: merged)
-        else { return }
+        else {
+            return
+        }
+
         state.add(
-            merged, token: follower.token, isLocallyDefined: follower.isLocallyDefined, isSidecar: follower.isSidecar)
+            merged,
+            token: follower.token,
+            isLocallyDefined: follower.isLocallyDefined,
+            isSidecar: follower.isSidecar
+        )
+
         reroute(checksBehind: merged)
     }
 }
@@ -88,6 +118,7 @@ extension LocalAgent {
     mutating func reroute(checksBehind proxy: NodeService) {
         let id = proxy.proxy.destinationServiceID
         guard proxy.proxy.expose.checks else { return restoreRoutes(ofChecksBehind: proxy) }
+
         exposed.proxies[id] = proxy.address
         for var runner in runners.all where runner.serviceID.hasSameBytes(as: id) {
             guard (try? expose(&runner)) != nil else {
@@ -101,6 +132,7 @@ extension LocalAgent {
     mutating func restoreRoutes(ofChecksBehind proxy: NodeService) {
         let id = proxy.proxy.destinationServiceID
         guard exposed.proxies[id] != nil else { return }
+
         exposed.proxies[id] = nil
         for var runner in runners.all where runner.serviceID.hasSameBytes(as: id) && runner.canBeExposed {
             runner.proxyTarget = nil
@@ -112,16 +144,19 @@ extension LocalAgent {
     /// Reroutes a new check if a proxy exposes the checks of its service. Returns the proxy's port, or 0.
     mutating func expose(_ runner: inout CheckRunner) throws(ConsulError) -> Int {
         guard runner.canBeExposed, let address = exposed.proxies[runner.serviceID] else { return 0 }
+
         let id = runner.run.checkID
         guard let port = exposed.ports[id] ?? freePort else {
             let error = "no ports available to expose '\(id)'"
             log(.error, "error exposing check", ["check": id, "error": error])
             throw .internal(error)
         }
+
         runner.proxyTarget =
             runner.kind == .http
             ? ProxyTarget.url(runner.type.http, at: address, port: port)
             : ProxyTarget.grpc(runner.type.grpc, at: address, port: port)
+
         setPort(port, ofCheck: id)
         return port
     }
@@ -134,7 +169,8 @@ extension LocalAgent {
     /// The lowest free port. Consul never uses the last one of the range, and gives out the one before it several times
     /// if there are too many checks. Nil if the range is empty.
     private var freePort: Int? {
-        let used = Set(exposed.ports.pairs.map(\.value)), range = settings.exposedPorts
+        let used = Set(exposed.ports.pairs.map(\.value))
+        let range = settings.exposedPorts
         let offered = range.lowerBound..<range.upperBound
         return offered.first { !used.contains($0) } ?? offered.last
     }
@@ -145,6 +181,7 @@ enum ProxyTarget {
     /// Returns the target of an HTTP check: `http://10.0.0.1:21500/health`.
     static func url(_ url: String, at address: String, port: Int) -> String {
         guard let scheme = ["http://", "https://"].first(where: { url.hasPrefix($0) }) else { return url }
+
         var rest = url.utf8.dropFirst(scheme.utf8.count)
         let start = rest.startIndex
         if rest.first == UInt8(ascii: "["), let end = rest.firstIndex(of: UInt8(ascii: "]")) {
@@ -152,9 +189,16 @@ enum ProxyTarget {
         } else {
             rest = rest.drop { $0.isASCIILetter || $0.isASCIIDigit || [0x2d, 0x2e, 0x5f].contains($0) }
         }
-        if rest.startIndex == start { return url }
+
+        if rest.startIndex == start {
+            return url
+        }
+
         let afterPort = rest.dropFirst().drop(while: \.isASCIIDigit)
-        if rest.first == UInt8(ascii: ":"), rest.dropFirst().first?.isASCIIDigit == true { rest = afterPort }
+        if rest.first == UInt8(ascii: ":"), rest.dropFirst().first?.isASCIIDigit == true {
+            rest = afterPort
+        }
+
         let isIPv6 = address.utf8.count { $0 == UInt8(ascii: ":") } > 1 && !address.hasPrefix("[")
         return "\(scheme)\(isIPv6 ? "[\(address)]" : address):\(port)\(Substring(rest))"
     }

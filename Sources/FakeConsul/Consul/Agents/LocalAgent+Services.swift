@@ -20,7 +20,10 @@ extension LocalAgent {
     /// Registers a service with its checks. If this fails, a new service and new checks are removed again.
     mutating func add(_ registration: ServiceRegistration, at now: Instant) throws(ConsulError) {
         var registration = registration
-        if registration.isSidecar { try completeSidecar(&registration) }
+        if registration.isSidecar {
+            try completeSidecar(&registration)
+        }
+
         try validate(&registration)
         setTaggedAddresses(of: &registration.service)
         let service = registration.service
@@ -28,25 +31,42 @@ extension LocalAgent {
         let oldChecks = state.checks(ofService: service.id).map(\.id)
         let checks = healthChecks(of: registration)
         let newChecks = checks.map(\.id).filter { state.check($0) == nil }
-        do throws(ConsulError) { try store(registration, checks, at: now) } catch {
+
+        do throws(ConsulError) {
+            try store(registration, checks, at: now)
+        } catch {
             cleanUp(service: wasKnown ? nil : service.id, checks: newChecks)
             throw error
         }
+
         persist(registration)
         followCentralConfig(registration)
+
         if registration.replacesExistingChecks {
-            for id in oldChecks where !checks.contains(where: { $0.id.hasSameBytes(as: id) }) { remove(check: id) }
+            for id in oldChecks where !checks.contains(where: { $0.id.hasSameBytes(as: id) }) {
+                remove(check: id)
+            }
         }
     }
 
     /// Removes a service with its checks, and the sidecar that was registered with it.
     mutating func remove(service id: String, keepingFiles: Bool = false) {
         let checks = state.checks(ofService: id).map(\.id)
-        if let service = state.service(id) { restoreRoutes(ofChecksBehind: service) }
+        if let service = state.service(id) {
+            restoreRoutes(ofChecksBehind: service)
+        }
+
         guard state.removeService(id) else { return }
+
         centralFollowers[id] = nil
-        if !keepingFiles { forget(.services, id: id) }
-        for check in checks { remove(check: check, keepingFiles: keepingFiles) }
+        if !keepingFiles {
+            forget(.services, id: id)
+        }
+
+        for check in checks {
+            remove(check: check, keepingFiles: keepingFiles)
+        }
+
         log(.debug, "removed service", ["service": id])
         let sidecarID = id + "-sidecar-proxy"
         if let sidecar = state.services[sidecarID], sidecar.isSidecar, !sidecar.isDeleted {
@@ -54,42 +74,79 @@ extension LocalAgent {
         }
     }
 
-    private mutating func store(_ registration: ServiceRegistration, _ checks: [HealthCheck], at now: Instant)
-        throws(ConsulError)
-    {
+    private mutating func store(
+        _ registration: ServiceRegistration,
+        _ checks: [HealthCheck],
+        at now: Instant
+    ) throws(ConsulError) {
         state.add(
-            try configured(registration), token: registration.token, isLocallyDefined: registration.isLocallyDefined,
-            isSidecar: registration.isSidecar)
+            try configured(registration),
+            token: registration.token,
+            isLocallyDefined: registration.isLocallyDefined,
+            isSidecar: registration.isSidecar
+        )
+
         for check in checks {
-            let refusal = state.add(check, token: registration.token, isLocallyDefined: registration.isLocallyDefined)
-            if let refusal { throw .internal(refusal) }
+            let refusal = state.add(
+                check,
+                token: registration.token,
+                isLocallyDefined: registration.isLocallyDefined
+            )
+
+            if let refusal {
+                throw .internal(refusal)
+            }
         }
+
         for (check, type) in zip(checks, registration.checks) {
             let definition = CheckRegistration(
-                check: check, type: type, token: registration.token, isLocallyDefined: registration.isLocallyDefined,
-                isPersistent: registration.isPersistent)
+                check: check,
+                type: type,
+                token: registration.token,
+                isLocallyDefined: registration.isLocallyDefined,
+                isPersistent: registration.isPersistent
+            )
+
             var stored = check
             try startRunner(for: &stored, definition, at: now)
             persist(definition, as: stored)
         }
-        if let stored = state.service(registration.service.id) { reroute(checksBehind: stored) }
+
+        if let stored = state.service(registration.service.id) {
+            reroute(checksBehind: stored)
+        }
     }
 
     private mutating func validate(_ registration: inout ServiceRegistration) throws(ConsulError) {
-        if registration.service.name.isEmpty { throw .internal("Service name missing") }
-        if registration.service.id.isEmpty { registration.service.id = registration.service.name }
-        for type in registration.checks {
-            if let refusal = type.refusal { throw .internal("Check is not valid: \(refusal)") }
+        if registration.service.name.isEmpty {
+            throw .internal("Service name missing")
         }
+        if registration.service.id.isEmpty {
+            registration.service.id = registration.service.name
+        }
+
+        for type in registration.checks {
+            if let refusal = type.refusal {
+                throw .internal("Check is not valid: \(refusal)")
+            }
+        }
+
         registration.service.weights = registration.service.weights ?? Weights()
         warnAboutDNS(registration.service)
         let service = registration.service
-        if settings.release.has(.meshPorts), let refusal = service.meshPortsRefusal(isSidecar: registration.isSidecar) {
+        if settings.release.has(.meshPorts),
+            let refusal = service.meshPortsRefusal(isSidecar: registration.isSidecar)
+        {
             throw .internal(service.ports?.refusal ?? refusal)
         }
+
         // A sidecar can have both, because it gets a port if it has none.
-        if service.port != 0 && service.hasNamedPorts { throw .internal("Both port and ports cannot be set") }
-        if let refusal = Self.refusal(ofTaggedAddresses: service.taggedAddresses ?? [:]) { throw .internal(refusal) }
+        if service.port != 0 && service.hasNamedPorts {
+            throw .internal("Both port and ports cannot be set")
+        }
+        if let refusal = Self.refusal(ofTaggedAddresses: service.taggedAddresses ?? [:]) {
+            throw .internal(refusal)
+        }
     }
 
     private mutating func warnAboutDNS(_ service: NodeService) {
@@ -109,6 +166,7 @@ extension LocalAgent {
         } else {
             return
         }
+
         log(.warn, "\(subject) will not be discoverable via DNS due to \(reason)", [key: name])
     }
 
@@ -120,6 +178,7 @@ extension LocalAgent {
                     + " address"
             }
         }
+
         return nil
     }
 
@@ -129,8 +188,11 @@ extension LocalAgent {
         if let address = IPAddress(service.address) {
             let tagged = ServiceAddress(address: service.address, port: service.defaultPort)
             for name in address.v4 != nil ? ["lan_ipv4", "wan_ipv4"] : ["lan_ipv6", "wan_ipv6"]
-            where addresses[name] == nil { addresses[name] = tagged }
+            where addresses[name] == nil {
+                addresses[name] = tagged
+            }
         }
+
         service.taggedAddresses = addresses
     }
 
@@ -139,7 +201,10 @@ extension LocalAgent {
         return registration.checks.enumerated().map { index, type in
             let suffix = registration.checks.count > 1 ? ":\(index + 1)" : ""
             var check = HealthCheck(
-                node: node.name, id: type.checkID.isEmpty ? "service:\(service.id)\(suffix)" : type.checkID)
+                node: node.name,
+                id: type.checkID.isEmpty ? "service:\(service.id)\(suffix)" : type.checkID
+            )
+
             check.name = type.name.isEmpty ? "Service '\(service.name)' check" : type.name
             check.interval = type.interval == .zero ? "" : GoDuration.format(type.interval)
             check.timeout = type.timeout == .zero ? "" : GoDuration.format(type.timeout)
@@ -149,10 +214,12 @@ extension LocalAgent {
             check.serviceName = service.name
             check.serviceTags = service.tags
             check.type = type.probe.type
+
             if let known = state.check(check.id) {
                 check.output = known.output
                 check.status = known.status
             }
+
             return check
         }
     }
@@ -162,6 +229,7 @@ extension LocalAgent {
             _ = state.removeService(service)
             forget(.services, id: service)
         }
+
         for check in checks {
             stopRunners(of: check)
             state.removeCheck(check)
@@ -170,7 +238,10 @@ extension LocalAgent {
     }
 
     mutating func completeSidecar(_ registration: inout ServiceRegistration) throws(ConsulError) {
-        if registration.service.port < 1 { registration.service.port = try sidecarPort(for: registration.service.id) }
+        if registration.service.port < 1 {
+            registration.service.port = try sidecarPort(for: registration.service.id)
+        }
+
         let hasOwn = registration.hasOwnChecks || !registration.checks.isEmpty
         registration.hasOwnChecks = hasOwn && settings.release.has(.sidecarChecksKept)
         guard registration.checks.isEmpty, !registration.hasOwnChecks else { return }
@@ -181,14 +252,22 @@ extension LocalAgent {
         guard settings.sidecarPorts.lowerBound > 0 else {
             throw .internal("no port provided for sidecar_service and auto-assignment disabled in config")
         }
+
         let ports = settings.sidecarPorts
         let services = state.allServices.filter { ports.contains($0.port) }
-        if let known = services.first(where: { $0.id.hasSameBytes(as: id) }) { return known.port }
+        if let known = services.first(where: { $0.id.hasSameBytes(as: id) }) {
+            return known.port
+        }
+
         let used = Set(services.map(\.port))
-        if let free = ports.first(where: { !used.contains($0) }) { return free }
+        if let free = ports.first(where: { !used.contains($0) }) {
+            return free
+        }
+
         throw .internal(
             "no port provided for sidecar_service and none left in the configured range "
-                + "[\(ports.lowerBound), \(ports.upperBound)]")
+                + "[\(ports.lowerBound), \(ports.upperBound)]"
+        )
     }
 
     private static func sidecarChecks(of sidecar: NodeService) -> [CheckType] {
@@ -210,11 +289,17 @@ extension LocalAgent {
     /// Gives the node, or one of its services, a critical check, which removes it from the answers to queries, or takes
     /// that check away again.
     mutating func setMaintenance(
-        _ isOn: Bool, ofService id: String? = nil, reason: String = "", token: String = "", at now: Instant
+        _ isOn: Bool,
+        ofService id: String? = nil,
+        reason: String = "",
+        token: String = "",
+        at now: Instant
     ) {
         let checkID = id.map { HealthCheck.serviceMaintenancePrefix + $0 } ?? HealthCheck.nodeMaintenanceID
-        let (what, service) = (id == nil ? "Node" : "Service", id.flatMap { state.service($0) })
+        let what = id == nil ? "Node" : "Service"
+        let service = id.flatMap { state.service($0) }
         guard (state.check(checkID) == nil) == isOn, !isOn || id == nil || service != nil else { return }
+
         if isOn {
             var check = HealthCheck(node: node.name, id: checkID)
             check.name = "\(what) Maintenance Mode"
@@ -224,27 +309,42 @@ extension LocalAgent {
             check.serviceName = service?.name ?? ""
             check.status = .critical
             check.type = "maintenance"
+
             // Consul ignores the error, too. There is none, because the check has no type and its service exists.
             try? add(CheckRegistration(check: check, token: token, isLocallyDefined: true), at: now)
         } else {
             remove(check: checkID)
         }
-        log(.info, "\(what) \(isOn ? "entered" : "left") maintenance mode", id.map { ["service": $0] } ?? [:])
+
+        log(
+            .info,
+            "\(what) \(isOn ? "entered" : "left") maintenance mode",
+            id.map { ["service": $0] } ?? [:]
+        )
     }
 
     /// Removes services with a check that has been critical for longer than its `DeregisterCriticalServiceAfter`.
     mutating func reap(at now: Instant) {
         for (id, entry) in state.checks.pairs {
-            guard !entry.isDeleted, let since = entry.criticalSince, let serviceID = entry.check?.serviceID,
-                let limit = runners[id]?.reapAfter, now - since > limit, state.service(serviceID) != nil
-            else { continue }
+            guard !entry.isDeleted,
+                let since = entry.criticalSince,
+                let serviceID = entry.check?.serviceID,
+                let limit = runners[id]?.reapAfter,
+                now - since > limit,
+                state.service(serviceID) != nil
+            else {
+                continue
+            }
+
             remove(service: serviceID)
             log(
                 .info,
                 "deregistered service with critical health due to exceeding health check's"
                     + " 'deregister_critical_service_after' timeout",
-                ["service": serviceID, "check": id, "timeout": GoDuration.format(limit)])
+                ["service": serviceID, "check": id, "timeout": GoDuration.format(limit)]
+            )
         }
+
         emit(.schedule(.reap, at: now + settings.checks.reapInterval))
     }
 }

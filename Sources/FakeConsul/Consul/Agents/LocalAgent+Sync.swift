@@ -5,7 +5,9 @@ extension LocalAgent {
     mutating func syncForRequest(at now: Instant) -> UInt64 {
         // Consul's aliases react before the sync, while a removed service is still in the local state. So they pass,
         // and notice the removal only at their next regular evaluation.
-        for id in state.takeRemovedAliasTargets() { evaluateAliases(of: id, at: now) }
+        for id in state.takeRemovedAliasTargets() {
+            evaluateAliases(of: id, at: now)
+        }
         let ticket = syncs.appendForRequest()
         beginSync(at: now)
         return ticket
@@ -14,8 +16,10 @@ extension LocalAgent {
     mutating func perform(_ actions: [LocalAntiEntropy.Action], at now: Instant) {
         for action in actions {
             switch action {
-            case .schedule(let timer, let delay): emit(.schedule(.antiEntropy(timer), at: now + delay))
-            case .syncInFull: emit(.readCatalog(token: tokens.agentOrUser))
+            case .schedule(let timer, let delay):
+                emit(.schedule(.antiEntropy(timer), at: now + delay))
+            case .syncInFull:
+                emit(.readCatalog(token: tokens.agentOrUser))
             case .syncChanges:
                 syncs.append(.antiEntropy(inFull: false))
                 beginSync(at: now)
@@ -29,12 +33,15 @@ extension LocalAgent {
             state.compare(with: view, node: node)
             syncs.append(.antiEntropy(inFull: true))
             beginSync(at: now)
-        case .failure(let error): finishedFullSync(failingWith: error.message, at: now)
+        case .failure(let error):
+            finishedFullSync(failingWith: error.message, at: now)
         }
     }
 
     private mutating func beginSync(at now: Instant) {
-        if !syncs.isWriting && !syncs.isAdvancing { advanceSync(at: now) }
+        if !syncs.isWriting && !syncs.isAdvancing {
+            advanceSync(at: now)
+        }
     }
 
     /// Continues the current sync, or starts the next one, until there is something to write or no sync is left.
@@ -48,26 +55,40 @@ extension LocalAgent {
             }
             finishSync(at: now)
         }
+
         syncs.isAdvancing = false
-        if !isHeld { drainSignals(at: now) }
+        if !isHeld {
+            drainSignals(at: now)
+        }
+
         releaseFacts(at: now)
     }
 
     private mutating func beginNextSync() -> Bool {
         guard syncs.begin(over: state) else { return false }
-        if state.isNodeInSync { log(.debug, "Node info in sync") }
+        if state.isNodeInSync {
+            log(.debug, "Node info in sync")
+        }
         return true
     }
 
     private mutating func finishSync(at now: Instant) {
         guard let (origin, failure) = syncs.end() else { return }
+
         switch origin {
-        case .request: if let failure { log(.error, "failed to sync changes", ["error": failure]) }
-        case .antiEntropy(inFull: true): finishedFullSync(failingWith: failure, at: now)
+        case .request:
+            if let failure {
+                log(.error, "failed to sync changes", ["error": failure])
+            }
+        case .antiEntropy(inFull: true):
+            finishedFullSync(failingWith: failure, at: now)
         case .antiEntropy(inFull: false):
-            if let failure { logAntiEntropy("failed to sync changes", failure) }
+            if let failure {
+                logAntiEntropy("failed to sync changes", failure)
+            }
             perform(antiEntropy.finished(inFull: false, successfully: failure == nil), at: now)
         }
+
         emit(.touch(service: nil))
     }
 
@@ -79,7 +100,9 @@ extension LocalAgent {
     }
 
     private mutating func finishedFullSync(failingWith error: String?, at now: Instant) {
-        if let error { logAntiEntropy("failed to sync remote state", error) }
+        if let error {
+            logAntiEntropy("failed to sync remote state", error)
+        }
         perform(antiEntropy.finished(inFull: true, successfully: error == nil), at: now)
     }
 
@@ -90,22 +113,30 @@ extension LocalAgent {
     private mutating func report(_ write: LocalWrite, _ outcome: LocalWrite.Outcome) {
         let words = Self.words(for: write.target)
         switch outcome {
-        case .done: log(.info, words.done, words.id.isEmpty ? [:] : [words.what: words.id])
+        case .done:
+            log(.info, words.done, words.id.isEmpty ? [:] : [words.what: words.id])
         case .denied(let accessor):
             let id = words.id.isEmpty ? node.id : words.id
             log(.warn, words.denied + " blocked by ACLs", [words.what: id, "accessorID": accessor])
         case .failed(let error):
-            log(.warn, words.failed, words.id.isEmpty ? ["error": error] : [words.what: words.id, "error": error])
+            log(
+                .warn,
+                words.failed,
+                words.id.isEmpty ? ["error": error] : [words.what: words.id, "error": error]
+            )
         }
     }
 
-    private static func words(for target: LocalWrite.Target) -> (
-        what: String, id: String, done: String, denied: String, failed: String
-    ) {
+    private static func words(
+        for target: LocalWrite.Target
+    ) -> (what: String, id: String, done: String, denied: String, failed: String) {
         switch target {
-        case .node: ("node", "", "Synced node info", "Node info update", "Syncing node info failed.")
-        case .service(let id): ("service", id, "Synced service", "Service registration", "Syncing service failed.")
-        case .check(let id): ("check", id, "Synced check", "Check registration", "Syncing check failed.")
+        case .node:
+            ("node", "", "Synced node info", "Node info update", "Syncing node info failed.")
+        case .service(let id):
+            ("service", id, "Synced service", "Service registration", "Syncing service failed.")
+        case .check(let id):
+            ("check", id, "Synced check", "Check registration", "Syncing check failed.")
         case .removedService(let id):
             ("service", id, "Deregistered service", "Service deregistration", "Deregistering service failed.")
         case .removedCheck(let id):

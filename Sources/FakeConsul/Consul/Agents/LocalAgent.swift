@@ -47,19 +47,30 @@ struct LocalAgent: Sendable {
         self.settings = settings
         self.node = node
         self.random = random.fork("checks")
-        antiEntropy = LocalAntiEntropy(every: settings.antiEntropyInterval, random: random.fork("anti-entropy"))
+        antiEntropy = LocalAntiEntropy(
+            every: settings.antiEntropyInterval,
+            random: random.fork("anti-entropy")
+        )
     }
 
     /// True while a sync is writing. Nothing may read or change the local state until it ends.
     var isHeld: Bool { syncs.isWriting }
 
-    mutating func emit(_ effect: LocalEffect) { effects.append(effect) }
+    mutating func emit(_ effect: LocalEffect) {
+        effects.append(effect)
+    }
 
-    mutating func log(_ level: LogLevel, _ message: String, _ values: KeyValuePairs<String, String> = [:]) {
+    mutating func log(
+        _ level: LogLevel,
+        _ message: String,
+        _ values: KeyValuePairs<String, String> = [:]
+    ) {
         emit(.log(level, AgentLog.Line("agent", message, values)))
     }
 
-    mutating func takeEffects() -> [LocalEffect] { effects.takeAll() }
+    mutating func takeEffects() -> [LocalEffect] {
+        effects.takeAll()
+    }
 
     mutating func takeRunNumber() -> UInt64 {
         runCount += 1
@@ -77,7 +88,9 @@ struct LocalAgent: Sendable {
     }
 
     mutating func receive(_ fact: Fact, at now: Instant) {
-        if case .timer(.antiEntropy(let timer)) = fact { return perform(antiEntropy.fired(timer), at: now) }
+        if case .timer(.antiEntropy(let timer)) = fact {
+            return perform(antiEntropy.fired(timer), at: now)
+        }
         guard !isHeld else { return heldFacts.append(fact) }
         handle(fact, at: now)
         drainSignals(at: now)
@@ -85,19 +98,30 @@ struct LocalAgent: Sendable {
 
     private mutating func handle(_ fact: Fact, at now: Instant) {
         switch fact {
-        case .timer(.check(let run)): checkDue(run, at: now)
-        case .timer(.serviceConfig(let run)): retryServiceConfig(run)
-        case .readServiceConfig(let run, let result): readServiceConfig(run, result, at: now)
-        case .timer(.deferredSync(let check)): state.deferredSyncDue(check: check)
-        case .timer(.reap): reap(at: now)
-        case .timer(.antiEntropy): break
-        case .probed(let run, let status, let output): probed(run, status: status, output: output, at: now)
-        case .readCatalog(let result): readCatalog(result, at: now)
-        case .readAlias(let run, let result): readAlias(run, result, at: now)
+        case .timer(.check(let run)):
+            checkDue(run, at: now)
+        case .timer(.serviceConfig(let run)):
+            retryServiceConfig(run)
+        case .readServiceConfig(let run, let result):
+            readServiceConfig(run, result, at: now)
+        case .timer(.deferredSync(let check)):
+            state.deferredSyncDue(check: check)
+        case .timer(.reap):
+            reap(at: now)
+        case .timer(.antiEntropy):
+            break
+        case .probed(let run, let status, let output):
+            probed(run, status: status, output: output, at: now)
+        case .readCatalog(let result):
+            readCatalog(result, at: now)
+        case .readAlias(let run, let result):
+            readAlias(run, result, at: now)
         }
     }
 
-    mutating func serverCameUp(at now: Instant) { perform(antiEntropy.serverCameUp(), at: now) }
+    mutating func serverCameUp(at now: Instant) {
+        perform(antiEntropy.serverCameUp(), at: now)
+    }
 
     mutating func restartSync(after delay: Duration, at now: Instant) {
         perform(antiEntropy.restart(after: delay), at: now)
@@ -113,40 +137,56 @@ struct LocalAgent: Sendable {
     mutating func drainSignals(at now: Instant) {
         var isSyncWanted = false
         var rounds = 0
+
         // Thousands of services may have changed, and few agents have aliases.
         lazy var hasAliases = runners.all.contains { $0.kind == .alias }
         while true {
             let signals = state.takeSignals()
-            if signals.isEmpty { break }
+            if signals.isEmpty {
+                break
+            }
+
             rounds += 1
             // Evaluate the aliases of a service once per round: a registration may add thousands of checks.
             var notified = SortedMap<Bool>()
             for signal in signals {
                 switch signal {
-                case .syncWanted: isSyncWanted = true
-                case .touched(let service): emit(.touch(service: service))
+                case .syncWanted:
+                    isSyncWanted = true
+                case .touched(let service):
+                    emit(.touch(service: service))
                 case .aliasesNotified(let service):
                     guard rounds <= Self.longestAliasChain, notified[service] == nil else { continue }
                     notified[service] = true
-                    if hasAliases { evaluateAliases(of: service, at: now) }
+                    if hasAliases {
+                        evaluateAliases(of: service, at: now)
+                    }
                 case .syncDeferred(let check):
                     let interval = settings.checks.updateInterval
                     emit(
-                        .schedule(.deferredSync(check: check), at: now + interval / 2 + random.duration(upTo: interval))
+                        .schedule(
+                            .deferredSync(check: check),
+                            at: now + interval / 2 + random.duration(upTo: interval)
+                        )
                     )
                 }
             }
         }
-        if isSyncWanted { perform(antiEntropy.changed(), at: now) }
+
+        if isSyncWanted {
+            perform(antiEntropy.changed(), at: now)
+        }
     }
 
     mutating func releaseFacts(at now: Instant) {
         guard !isReleasing else { return }
+
         isReleasing = true
         while !isHeld, !heldFacts.isEmpty {
             handle(heldFacts.removeFirst(), at: now)
             drainSignals(at: now)
         }
+
         isReleasing = false
     }
 }

@@ -9,7 +9,9 @@ struct LocalAntiEntropy: Sendable {
     /// `ae_interval`, for clusters of up to 128 nodes.
     let interval: Duration
 
-    enum Timer: Hashable, Sendable { case fullSync, retry, serverUp }
+    enum Timer: Hashable, Sendable {
+        case fullSync, retry, serverUp
+    }
 
     enum Action: Equatable, Sendable {
         case syncInFull
@@ -40,7 +42,9 @@ struct LocalAntiEntropy: Sendable {
         self.random = random
     }
 
-    mutating func start() -> [Action] { syncInFull() }
+    mutating func start() -> [Action] {
+        syncInFull()
+    }
 
     mutating func changed() -> [Action] {
         areChangesTriggered = true
@@ -69,17 +73,20 @@ struct LocalAntiEntropy: Sendable {
 
     mutating func fired(_ timer: Timer) -> [Action] {
         switch (timer, phase) {
-        case (.retry, .retrying), (.serverUp, .staggering): return syncInFull()
+        case (.retry, .retrying), (.serverUp, .staggering):
+            return syncInFull()
         case (.fullSync, _):
             isFullDue = true
             return next()
-        default: return []
+        default:
+            return []
         }
     }
 
     private mutating func next() -> [Action] {
         switch phase {
-        case .stopped, .syncing, .staggering: return []
+        case .stopped, .syncing, .staggering:
+            return []
         case .retrying, .idle:
             if isFullTriggered {
                 isFullTriggered = false
@@ -87,9 +94,15 @@ struct LocalAntiEntropy: Sendable {
                 return [.schedule(.serverUp, after: stagger(Self.serverUpInterval))]
             }
         }
+
         guard case .idle = phase else { return [] }
-        if isFullDue { return syncInFull() }
+
+        if isFullDue {
+            return syncInFull()
+        }
+
         guard areChangesTriggered else { return [] }
+
         areChangesTriggered = false
         phase = .syncing(inFull: false)
         return [.syncChanges]
@@ -116,6 +129,7 @@ struct LocalAntiEntropy: Sendable {
             factor += 1
             threshold *= 2
         }
+
         return factor
     }
 }

@@ -20,6 +20,7 @@ extension LocalAgent {
 
     mutating func persist(_ registration: ServiceRegistration) {
         guard registration.isPersistent else { return }
+
         var json = Self.writer
         json.object { json in
             json.member("Token", registration.token)
@@ -28,11 +29,13 @@ extension LocalAgent {
             json.member("LocallyRegisteredAsSidecar", ifTrue: registration.isSidecar)
             json.member("DisableSidecarDefaultChecks", ifTrue: registration.hasOwnChecks)
         }
+
         emit(.file(.write(.services, id: registration.service.id, json.bytes)))
     }
 
     mutating func persist(_ registration: CheckRegistration, as check: HealthCheck) {
         guard registration.isPersistent else { return }
+
         var json = Self.writer
         json.object { json in
             json.member("Check", check)
@@ -40,20 +43,30 @@ extension LocalAgent {
             json.member("Token", registration.token)
             json.member("Source", Self.sourceName(isLocal: registration.isLocallyDefined))
         }
+
         emit(.file(.write(.checks, id: check.id, json.bytes)))
     }
 
     mutating func persist(_ state: PersistedCheckState) {
-        if settings.persists { persistedStates[state.checkID] = state }
+        if settings.persists {
+            persistedStates[state.checkID] = state
+        }
+
         var json = JSONWriter()
         json.members([
-            "CheckID": state.checkID, "Output": state.output, "Status": state.status.name, "Expires": state.expires,
+            "CheckID": state.checkID,
+            "Output": state.output,
+            "Status": state.status.name,
+            "Expires": state.expires,
         ])
+
         emit(.file(.write(.checkState, id: state.checkID, json.bytes)))
     }
 
     mutating func forget(_ folder: LocalFile.Folder, id: String) {
-        if folder == .checkState { persistedStates[id] = nil }
+        if folder == .checkState {
+            persistedStates[id] = nil
+        }
         emit(.file(.remove(folder, id: id)))
     }
 
@@ -64,17 +77,28 @@ extension LocalAgent {
             log(.debug, "check state expired, not restoring", ["check": check.id])
             return forget(.checkState, id: check.id)
         }
+
         check.output = state.output
         check.status = state.status
     }
 
-    private static func sourceName(isLocal: Bool) -> String { isLocal ? "local" : "remote" }
+    private static func sourceName(isLocal: Bool) -> String {
+        isLocal ? "local" : "remote"
+    }
 
     /// Registrations from configuration files take precedence. Files that cannot be decoded are logged and kept.
     mutating func load(_ files: LocalFiles, at now: Instant) {
-        for (name, file) in files[.checkState].pairs { loadState(file, path(.checkState, name)) }
-        for (name, file) in files[.services].pairs { loadService(file, path(.services, name), at: now) }
-        for (name, file) in files[.checks].pairs { loadCheck(file, path(.checks, name), at: now) }
+        for (name, file) in files[.checkState].pairs {
+            loadState(file, path(.checkState, name))
+        }
+
+        for (name, file) in files[.services].pairs {
+            loadService(file, path(.services, name), at: now)
+        }
+
+        for (name, file) in files[.checks].pairs {
+            loadCheck(file, path(.checks, name), at: now)
+        }
     }
 
     private func path(_ folder: LocalFile.Folder, _ name: String) -> String {
@@ -83,13 +107,26 @@ extension LocalAgent {
 
     /// Decodes a file. Logs an error if this fails, or if `fields` returns nil.
     private mutating func decode<Value>(
-        _ file: [UInt8], _ path: String, _ type: String, failure: String, _ fields: (inout JSONObjectReader) -> Value?
+        _ file: [UInt8],
+        _ path: String,
+        _ type: String,
+        failure: String,
+        _ fields: (inout JSONObjectReader) -> Value?
     ) -> Value? {
         do throws(FormatError) {
             let shape = JSONStruct.plain("agent.\(type)", unknownFields: .ignored)
             let value = try JSONObjectReader.read(
-                JSONParser.parse(file, .whole), shape, refusesUnknown: false, release: .newest, fields)
-            if let value { return value }
+                JSONParser.parse(file, .whole),
+                shape,
+                refusesUnknown: false,
+                release: .newest,
+                fields
+            )
+
+            if let value {
+                return value
+            }
+
             throw FormatError("\(type) is empty")
         } catch {
             log(.error, failure, ["file": path, "error": error.message])
@@ -98,46 +135,84 @@ extension LocalAgent {
     }
 
     private mutating func loadState(_ file: [UInt8], _ path: String) {
-        let state = decode(file, path, "persistedCheckState", failure: "failed decoding check state") { object in
+        let state = decode(
+            file,
+            path,
+            "persistedCheckState",
+            failure: "failed decoding check state"
+        ) { object in
             let state = PersistedCheckState(
-                checkID: object.string("CheckID"), status: HealthStatus(object.string("Status")),
-                output: object.string("Output"), expires: object.int64("Expires"))
+                checkID: object.string("CheckID"),
+                status: HealthStatus(object.string("Status")),
+                output: object.string("Output"),
+                expires: object.int64("Expires")
+            )
+
             return state.checkID.isEmpty ? nil : state
         }
-        if let state { persistedStates[state.checkID] = state }
+
+        if let state {
+            persistedStates[state.checkID] = state
+        }
     }
 
     private mutating func loadService(_ file: [UInt8], _ path: String, at now: Instant) {
-        let found = decode(file, path, "persistedService", failure: "Failed decoding service file") { object in
-            object.struct("Service", NodeService.shape) { NodeService(&$0) }.map { service in
-                ServiceRegistration(
-                    service: service, token: object.string("Token"),
-                    isLocallyDefined: object.string("Source") == "local",
-                    isSidecar: object.bool("LocallyRegisteredAsSidecar"),
-                    hasOwnChecks: object.bool("DisableSidecarDefaultChecks"), isPersistent: false)
-            }
+        let found = decode(
+            file,
+            path,
+            "persistedService",
+            failure: "Failed decoding service file"
+        ) { object in
+            object
+                .struct("Service", NodeService.shape) { NodeService(&$0) }
+                .map { service in
+                    ServiceRegistration(
+                        service: service,
+                        token: object.string("Token"),
+                        isLocallyDefined: object.string("Source") == "local",
+                        isSidecar: object.bool("LocallyRegisteredAsSidecar"),
+                        hasOwnChecks: object.bool("DisableSidecarDefaultChecks"),
+                        isPersistent: false
+                    )
+                }
         }
+
         guard let registration = found else { return }
+
         let id = registration.service.id
         if state.service(id) != nil {
             log(.debug, "service exists, not restoring from file", ["service": id, "file": path])
             return forget(.services, id: id)
         }
+
         log(.debug, "restored service definition from file", ["service": id, "file": path])
-        do { try add(registration, at: now) } catch {
+        do {
+            try add(registration, at: now)
+        } catch {
             log(.error, "failed adding service", ["service": id, "error": error.message])
         }
     }
 
     private mutating func loadCheck(_ file: [UInt8], _ path: String, at now: Instant) {
-        let found = decode(file, path, "persistedCheck", failure: "Failed decoding check file") { object in
-            object.struct("Check", HealthCheck.shape) { HealthCheck(&$0) }.map { check in
-                CheckRegistration(
-                    check: check, type: object.struct("ChkType", CheckType.shape) { CheckType(&$0) },
-                    token: object.string("Token"), isLocallyDefined: object.string("Source") == "local",
-                    isPersistent: false)
-            }
+        let found = decode(
+            file,
+            path,
+            "persistedCheck",
+            failure: "Failed decoding check file"
+        ) { object in
+            object
+                .struct("Check", HealthCheck.shape) { HealthCheck(&$0) }
+                .map { check in
+                    CheckRegistration(
+                        check: check,
+                        type: object.struct("ChkType", CheckType.shape) { CheckType(&$0) },
+                        token: object.string("Token"),
+                        isLocallyDefined: object.string("Source") == "local",
+                        isPersistent: false
+                    )
+                }
         }
+
         guard var registration = found else { return }
         // Until the first outcome, no traffic should go to a service that may be unhealthy.
         registration.check.status = .critical
@@ -146,10 +221,14 @@ extension LocalAgent {
             log(.debug, "check exists, not restoring from file", ["check": id, "file": path])
             return forget(.checks, id: id)
         }
-        do { try add(registration, at: now) } catch {
+
+        do {
+            try add(registration, at: now)
+        } catch {
             log(.warn, "Failed to restore check", ["check": id, "error": error.message])
             forget(.checks, id: id)
         }
+
         log(.debug, "restored health check from file", ["check": id, "file": path])
     }
 }
@@ -168,12 +247,16 @@ struct LocalFiles: Sendable {
 
     mutating func carryOut(_ file: LocalFile) {
         switch file {
-        case .write(let folder, let id, let content): folders[folder, default: [:]][folder.fileName(of: id)] = content
-        case .remove(let folder, let id): folders[folder]?[folder.fileName(of: id)] = nil
+        case .write(let folder, let id, let content):
+            folders[folder, default: [:]][folder.fileName(of: id)] = content
+        case .remove(let folder, let id):
+            folders[folder]?[folder.fileName(of: id)] = nil
         }
     }
 
-    func file(_ name: String) -> [UInt8]? { folders[.data]?[name] }
+    func file(_ name: String) -> [UInt8]? {
+        folders[.data]?[name]
+    }
 }
 
 extension LocalFile.Folder {

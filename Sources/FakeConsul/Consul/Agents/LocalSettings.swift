@@ -36,12 +36,17 @@ extension LocalAgent {
     mutating func registerDefinitions(of configuration: AgentConfiguration, at now: Instant) {
         refusedDefinition = nil
         for document in configuration.services {
-            do throws(ConsulError) { try register(service: document, at: now) } catch {
+            do throws(ConsulError) {
+                try register(service: document, at: now)
+            } catch {
                 refuse("Failed to register service \(GoQuote.quote(document.text("name"))): \(error.message)")
             }
         }
+
         for document in configuration.nodeChecks {
-            do throws(ConsulError) { try register(check: document, at: now) } catch {
+            do throws(ConsulError) {
+                try register(check: document, at: now)
+            } catch {
                 refuse("Failed to register check '\(document.text("name"))': \(error.message)")
             }
         }
@@ -55,14 +60,28 @@ extension LocalAgent {
     private mutating func register(service document: JSONValue, at now: Instant) throws(ConsulError) {
         let definition = try attempt(ServiceDefinition(configured: document))
         var main = ServiceRegistration(
-            service: definition.nodeService, checks: definition.checks, token: definition.token, isLocallyDefined: true,
-            isPersistent: false)
+            service: definition.nodeService,
+            checks: definition.checks,
+            token: definition.token,
+            isLocallyDefined: true,
+            isPersistent: false
+        )
+
         main.service.connect.sidecarService = nil
         try add(main, at: now)
-        guard let parts = try definition.sidecarRegistration(token: definition.token, settings.release) else { return }
+        guard let parts = try definition.sidecarRegistration(token: definition.token, settings.release) else {
+            return
+        }
+
         let sidecar = ServiceRegistration(
-            service: parts.service, checks: parts.checks, token: parts.token, isLocallyDefined: true, isSidecar: true,
-            isPersistent: false)
+            service: parts.service,
+            checks: parts.checks,
+            token: parts.token,
+            isLocallyDefined: true,
+            isSidecar: true,
+            isPersistent: false
+        )
+
         try add(sidecar, at: now)
     }
 
@@ -71,7 +90,13 @@ extension LocalAgent {
         // Unlike checks of services and those that clients register, it shows no type.
         let check = definition.healthCheck(onNode: node.name)
         let registration = CheckRegistration(
-            check: check, type: definition.type, token: definition.token, isLocallyDefined: true, isPersistent: false)
+            check: check,
+            type: definition.type,
+            token: definition.token,
+            isLocallyDefined: true,
+            isPersistent: false
+        )
+
         try add(registration, at: now)
     }
 }

@@ -46,10 +46,17 @@ struct LocalState: Sendable {
     var isNodeInSync = false
     private(set) var signals: [Signal] = []
 
-    init(nodeName: String) { self.nodeName = nodeName }
+    init(nodeName: String) {
+        self.nodeName = nodeName
+    }
 
-    mutating func note(_ signal: Signal) { signals.append(signal) }
-    mutating func takeSignals() -> [Signal] { signals.takeAll() }
+    mutating func note(_ signal: Signal) {
+        signals.append(signal)
+    }
+
+    mutating func takeSignals() -> [Signal] {
+        signals.takeAll()
+    }
 
     /// Takes the pending notifications for aliases of removed services, and returns the IDs of those services.
     mutating func takeRemovedAliasTargets() -> [String] {
@@ -62,6 +69,7 @@ struct LocalState: Sendable {
                 others.append(signal)
             }
         }
+
         signals = others
         return removed.keys
     }
@@ -76,10 +84,15 @@ struct LocalState: Sendable {
         return entry.check
     }
 
-    var allServices: [NodeService] { services.pairs.compactMap { $0.value.isDeleted ? nil : $0.value.service } }
+    var allServices: [NodeService] {
+        services.pairs.compactMap { $0.value.isDeleted ? nil : $0.value.service }
+    }
+
     var allChecks: [HealthCheck] { checks.pairs.compactMap { $0.value.isDeleted ? nil : $0.value.check } }
 
-    func checks(ofService id: String) -> [HealthCheck] { entries(ofService: id).compactMap(\.check) }
+    func checks(ofService id: String) -> [HealthCheck] {
+        entries(ofService: id).compactMap(\.check)
+    }
 
     func entries(ofService id: String) -> [Check] {
         (checkIDs[id]?.keys ?? []).compactMap { checks[$0] }.filter { !$0.isDeleted }
@@ -91,26 +104,44 @@ struct LocalState: Sendable {
             ids[id] = nil
             checkIDs[service] = ids.isEmpty ? nil : ids
         }
+
         if let service = entry?.check?.serviceID {
-            if checkIDs[service] == nil { checkIDs[service] = [:] }
+            if checkIDs[service] == nil {
+                checkIDs[service] = [:]
+            }
             checkIDs[service]?[id] = true
         }
+
         checks[id] = entry
     }
 
     mutating func add(_ service: NodeService, token: String, isLocallyDefined: Bool, isSidecar: Bool) {
-        var entry = Service(service: service, token: token, isLocallyDefined: isLocallyDefined, isSidecar: isSidecar)
+        var entry = Service(
+            service: service,
+            token: token,
+            isLocallyDefined: isLocallyDefined,
+            isSidecar: isSidecar
+        )
+
         let old = services[service.id]
-        if let known = old?.service { entry.isInSync = service.isSame(as: known) }
+        if let known = old?.service {
+            entry.isInSync = service.isSame(as: known)
+        }
+
         services[service.id] = entry
         note(.touched(service: service.id))
-        if old == nil { note(.aliasesNotified(service: service.id)) }
+
+        if old == nil {
+            note(.aliasesNotified(service: service.id))
+        }
+
         note(.syncWanted)
     }
 
     /// Marks a service as removed, until the catalog no longer has it. Returns false if there is none.
     mutating func removeService(_ id: String) -> Bool {
         guard var entry = services[id], !entry.isDeleted else { return false }
+
         entry.isInSync = false
         entry.isDeleted = true
         services[id] = entry
@@ -122,26 +153,36 @@ struct LocalState: Sendable {
 
     mutating func pruneService(_ id: String) {
         services[id] = nil
-        for check in checkIDs[id]?.keys ?? [] where checks[check]?.isDeleted == true { set(check: check, to: nil) }
+        for check in checkIDs[id]?.keys ?? [] where checks[check]?.isDeleted == true {
+            set(check: check, to: nil)
+        }
     }
 
     /// Returns Consul's error message if the check's service does not exist, otherwise nil.
     mutating func add(_ check: HealthCheck, token: String, isLocallyDefined: Bool) -> String? {
         var check = check
-        if checkSettings.discardOutput { check.output = "" }
+        if checkSettings.discardOutput {
+            check.output = ""
+        }
+
         check.node = nodeName
         if !check.serviceID.isEmpty && services[check.serviceID] == nil {
             return "Check ID \(GoQuote.quote(check.id)) refers to non-existent service ID "
                 + GoQuote.quote(check.serviceID)
         }
+
         var entry = Check(check: check, token: token, isLocallyDefined: isLocallyDefined)
         if let old = checks[check.id] {
-            if let known = old.check { entry.isInSync = check.isSame(as: known) }
+            if let known = old.check {
+                entry.isInSync = check.isSame(as: known)
+            }
+
             if old.hasDeferredSync {
                 entry.hasDeferredSync = true
                 entry.isInSync = false
             }
         }
+
         set(check: check.id, to: entry)
         note(.aliasesNotified(service: check.serviceID))
         note(.syncWanted)
@@ -151,32 +192,40 @@ struct LocalState: Sendable {
     /// Sets the status and output of a check. If only the output changes, it is synced later.
     mutating func update(check id: String, status: HealthStatus, output: String, at now: Instant) {
         guard var entry = checks[id], !entry.isDeleted, var check = entry.check else { return }
+
         let output = checkSettings.discardOutput ? "" : output
         entry.criticalSince = status == .critical ? entry.criticalSince ?? now : nil
         let keepsStatus = check.status == status
         if !(keepsStatus && check.output.hasSameBytes(as: output)) {
             check.status = status
             check.output = output
+
             if keepsStatus && checkSettings.updateInterval > .zero {
-                if !entry.hasDeferredSync { note(.syncDeferred(check: id)) }
+                if !entry.hasDeferredSync {
+                    note(.syncDeferred(check: id))
+                }
                 entry.hasDeferredSync = true
             } else {
                 entry.isInSync = false
                 note(.aliasesNotified(service: check.serviceID))
                 note(.syncWanted)
             }
+
             entry.check = check
         }
+
         checks[id] = entry
     }
 
     mutating func deferredSyncDue(check id: String) {
         guard var entry = checks[id], entry.hasDeferredSync else { return }
+
         entry.hasDeferredSync = false
         if !entry.isDeleted {
             entry.isInSync = false
             note(.syncWanted)
         }
+
         checks[id] = entry
     }
 
@@ -194,7 +243,9 @@ struct LocalState: Sendable {
     /// Also requires permission for the service that is replaced, and for the one behind a proxy.
     func vet(registering service: NodeService, by authorizer: Authorizer) throws(ConsulError) {
         try authorizer.require(.write, .service(service.name))
-        if let existing = self.service(service.id) { try authorizer.require(.write, .service(existing.name)) }
+        if let existing = self.service(service.id) {
+            try authorizer.require(.write, .service(existing.name))
+        }
         guard service.kind == .connectProxy else { return }
         try authorizer.require(.write, .service(service.proxy.destinationServiceName))
     }
@@ -202,7 +253,8 @@ struct LocalState: Sendable {
     func vet(updatingService id: String, by authorizer: Authorizer) throws(ConsulError) {
         guard let existing = service(id) else {
             throw .notFound(
-                "Unknown service ID \(GoQuote.quote(id)). Ensure that the service ID is passed, not the service name.")
+                "Unknown service ID \(GoQuote.quote(id)). Ensure that the service ID is passed, not the service name."
+            )
         }
         try authorizer.require(.write, .service(existing.name))
     }
@@ -210,13 +262,16 @@ struct LocalState: Sendable {
     /// Requires write permission for the service or node of a new check, and of the check that it replaces.
     func vet(registering check: HealthCheck, by authorizer: Authorizer) throws(ConsulError) {
         try authorizer.require(.write, owner(of: check))
-        if let existing = self.check(check.id) { try authorizer.require(.write, owner(of: existing)) }
+        if let existing = self.check(check.id) {
+            try authorizer.require(.write, owner(of: existing))
+        }
     }
 
     func vet(updatingCheck id: String, by authorizer: Authorizer) throws(ConsulError) {
         guard let existing = check(id) else {
             throw .notFound(
-                "Unknown check ID \(GoQuote.quote(id)). Ensure that the check ID is passed, not the check name.")
+                "Unknown check ID \(GoQuote.quote(id)). Ensure that the check ID is passed, not the check name."
+            )
         }
         try authorizer.require(.write, owner(of: existing))
     }

@@ -39,25 +39,39 @@ struct LocalSyncRun: Sendable {
     mutating func next(in state: inout LocalState, tokens: AgentTokens) -> LocalWrite? {
         if isNodePending {
             isNodePending = false
-            if !state.isNodeInSync { return LocalWrite(target: .node, token: tokens.agentOrUser) }
+            if !state.isNodeInSync {
+                return LocalWrite(target: .node, token: tokens.agentOrUser)
+            }
         }
+
         while let id = services.popFirst() {
-            if let write = state.write(forService: id, tokens: tokens) { return write }
+            if let write = state.write(forService: id, tokens: tokens) {
+                return write
+            }
         }
-        while let id = checks.popFirst() { if let write = state.write(forCheck: id, tokens: tokens) { return write } }
+
+        while let id = checks.popFirst() {
+            if let write = state.write(forCheck: id, tokens: tokens) {
+                return write
+            }
+        }
+
         return nil
     }
 
     /// The error message for the log, in the format of HashiCorp's go-multierror; nil if there were no errors.
     var failure: String? {
         guard let first = errors.first else { return nil }
-        if didNodeFail { return first }
+        if didNodeFail {
+            return first
+        }
         return GoMultiError.text(errors)
     }
 
     /// Handles the outcome of the last write. If the node's own record cannot be written, the run ends.
     mutating func receive(_ outcome: LocalWrite.Outcome, of write: LocalWrite) {
         guard case .failed(let error) = outcome else { return }
+
         errors.append(error)
         if write.target == .node {
             didNodeFail = true
@@ -67,54 +81,99 @@ struct LocalSyncRun: Sendable {
     }
 }
 
-extension AgentTokens { var agentOrUser: String { agent.isEmpty ? user : agent } }
+extension AgentTokens {
+    var agentOrUser: String { agent.isEmpty ? user : agent }
+}
 
 extension LocalState {
     fileprivate func write(forService id: String, tokens: AgentTokens) -> LocalWrite? {
         guard let entry = services[id] else { return nil }
-        if entry.isDeleted { return LocalWrite(target: .removedService(id), token: tokens.agentOrUser) }
+
+        if entry.isDeleted {
+            return LocalWrite(target: .removedService(id), token: tokens.agentOrUser)
+        }
+
         guard !entry.isInSync, let service = entry.service else { return nil }
+
         let token = token(entry.token, isLocallyDefined: entry.isLocallyDefined, tokens)
         let riding = entries(ofService: id).filter {
             !$0.isInSync && self.token($0.token, isLocallyDefined: $0.isLocallyDefined, tokens) == token
         }
         return LocalWrite(
-            target: .service(id), token: token, service: service, checks: riding.compactMap(\.check),
-            skipsNodeUpdate: isNodeInSync)
+            target: .service(id),
+            token: token,
+            service: service,
+            checks: riding.compactMap(\.check),
+            skipsNodeUpdate: isNodeInSync
+        )
     }
 
     fileprivate mutating func write(forCheck id: String, tokens: AgentTokens) -> LocalWrite? {
         guard let entry = checks[id] else { return nil }
-        if entry.isDeleted { return LocalWrite(target: .removedCheck(id), token: tokens.agentOrUser) }
+
+        if entry.isDeleted {
+            return LocalWrite(target: .removedCheck(id), token: tokens.agentOrUser)
+        }
+
         guard !entry.isInSync, let check = entry.check else { return nil }
+
         checks[id]?.hasDeferredSync = false
         return LocalWrite(
-            target: .check(id), token: token(entry.token, isLocallyDefined: entry.isLocallyDefined, tokens),
-            service: service(check.serviceID), checks: [check], skipsNodeUpdate: isNodeInSync)
+            target: .check(id),
+            token: token(entry.token, isLocallyDefined: entry.isLocallyDefined, tokens),
+            service: service(check.serviceID),
+            checks: [check],
+            skipsNodeUpdate: isNodeInSync
+        )
     }
 
     /// Returns the record's own token, else the token for configuration files, else the agent's default token.
     private func token(_ own: String, isLocallyDefined: Bool, _ tokens: AgentTokens) -> String {
-        if !own.isEmpty { return own }
-        if isLocallyDefined && !tokens.configFileRegistration.isEmpty { return tokens.configFileRegistration }
+        if !own.isEmpty {
+            return own
+        }
+        if isLocallyDefined && !tokens.configFileRegistration.isEmpty {
+            return tokens.configFileRegistration
+        }
+
         return tokens.user
     }
 
     /// Marks what was written as in sync. This includes writes that ACLs deny, so that they are not retried at once.
     mutating func receive(_ outcome: LocalWrite.Outcome, of write: LocalWrite) {
-        if case .failed = outcome { return }
+        if case .failed = outcome {
+            return
+        }
+
         let isDone = outcome == .done
         switch write.target {
-        case .node: isNodeInSync = true
+        case .node:
+            isNodeInSync = true
         case .service(let id):
             services[id]?.isInSync = true
-            for check in write.checks { checks[check.id]?.isInSync = true }
-            if isDone { isNodeInSync = true }
+            for check in write.checks {
+                checks[check.id]?.isInSync = true
+            }
+            if isDone {
+                isNodeInSync = true
+            }
         case .check(let id):
             checks[id]?.isInSync = true
-            if isDone { isNodeInSync = true }
-        case .removedService(let id): if isDone { pruneService(id) } else { services[id]?.isInSync = true }
-        case .removedCheck(let id): if isDone { set(check: id, to: nil) } else { checks[id]?.isInSync = true }
+            if isDone {
+                isNodeInSync = true
+            }
+        case .removedService(let id):
+            if isDone {
+                pruneService(id)
+            } else {
+                services[id]?.isInSync = true
+            }
+        case .removedCheck(let id):
+            if isDone {
+                set(check: id, to: nil)
+            } else {
+                checks[id]?.isInSync = true
+            }
         }
     }
 
@@ -126,7 +185,11 @@ extension LocalState {
             known.id.hasSameBytes(as: node.id) && known.taggedAddresses == node.taggedAddresses
                 && known.locality == node.locality && known.meta == node.meta
         }
-        if isSame != true { isNodeInSync = false }
+
+        if isSame != true {
+            isNodeInSync = false
+        }
+
         compareServices(with: catalog.services)
         compareChecks(with: catalog.checks)
     }
@@ -134,38 +197,57 @@ extension LocalState {
     private mutating func compareServices(with remote: [NodeService]) {
         for remoteService in remote {
             guard var entry = services[remoteService.id] else {
-                if remoteService.id.hasSameBytes(as: "consul") { continue }
+                if remoteService.id.hasSameBytes(as: "consul") {
+                    continue
+                }
                 services[remoteService.id] = Service(isDeleted: true)
                 continue
             }
             guard !entry.isDeleted, var service = entry.service else { continue }
-            if service.enableTagOverride { service.tags = remoteService.tags }
+
+            if service.enableTagOverride {
+                service.tags = remoteService.tags
+            }
+
             for (name, address) in remoteService.taggedAddresses?.pairs ?? [] where name.hasPrefix("consul-") {
                 service.taggedAddresses = service.taggedAddresses ?? [:]
                 service.taggedAddresses?[name] = address
             }
+
             entry.service = service
             entry.isInSync = service.isSame(as: remoteService)
             services[remoteService.id] = entry
         }
+
         let known = SortedMap(remote.map { (key: $0.id, value: true) })
-        for id in services.keys where known[id] == nil { services[id]?.isInSync = false }
+        for id in services.keys where known[id] == nil {
+            services[id]?.isInSync = false
+        }
     }
 
     private mutating func compareChecks(with remote: [HealthCheck]) {
         for remoteCheck in remote {
             guard var entry = checks[remoteCheck.id] else {
-                if remoteCheck.id.hasSameBytes(as: HealthCheck.serfHealthID) { continue }
+                if remoteCheck.id.hasSameBytes(as: HealthCheck.serfHealthID) {
+                    continue
+                }
                 checks[remoteCheck.id] = Check(isDeleted: true)
                 continue
             }
             guard !entry.isDeleted, var check = entry.check else { continue }
-            if checkSettings.updateInterval > .zero && entry.hasDeferredSync { check.output = remoteCheck.output }
+
+            if checkSettings.updateInterval > .zero && entry.hasDeferredSync {
+                check.output = remoteCheck.output
+            }
+
             entry.isInSync = check.isSame(as: remoteCheck)
             checks[remoteCheck.id] = entry
         }
+
         let known = SortedMap(remote.map { (key: $0.id, value: true) })
-        for id in checks.keys where known[id] == nil { checks[id]?.isInSync = false }
+        for id in checks.keys where known[id] == nil {
+            checks[id]?.isInSync = false
+        }
     }
 }
 
@@ -187,7 +269,10 @@ struct LocalSyncQueue: Sendable {
     private var openTickets: Set<UInt64> = []
 
     var isWriting: Bool { run != nil }
-    mutating func append(_ origin: Origin) { waiting.append(origin) }
+
+    mutating func append(_ origin: Origin) {
+        waiting.append(origin)
+    }
 
     mutating func appendForRequest() -> UInt64 {
         lastTicket += 1
@@ -196,7 +281,9 @@ struct LocalSyncQueue: Sendable {
         return lastTicket
     }
 
-    func isDone(_ ticket: UInt64) -> Bool { !openTickets.contains(ticket) }
+    func isDone(_ ticket: UInt64) -> Bool {
+        !openTickets.contains(ticket)
+    }
 
     mutating func begin(over state: LocalState) -> Bool {
         guard run == nil, !waiting.isEmpty else { return false }
@@ -207,10 +294,15 @@ struct LocalSyncQueue: Sendable {
 
     mutating func end() -> (origin: Origin, failure: String?)? {
         guard let run, let origin else { return nil }
+
         self.run = nil
         self.origin = nil
         endedCount += 1
-        if case .request(let ticket) = origin { openTickets.remove(ticket) }
+
+        if case .request(let ticket) = origin {
+            openTickets.remove(ticket)
+        }
+
         return (origin, run.failure)
     }
 }

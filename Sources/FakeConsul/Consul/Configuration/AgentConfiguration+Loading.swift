@@ -17,36 +17,59 @@ extension AgentConfiguration {
         }
         let release = try release(inputs.files, inputs.flags, fragments)
         var tree = inputs.flags.lists
-        for source in inputs.files { tree.merge(try source.read(report, release)) }
+
+        for source in inputs.files {
+            tree.merge(try source.read(report, release))
+        }
+
         inputs.flags.values.warnOfKeysWithoutEffect(report)
         tree.merge(inputs.flags.values)
-        for source in fragments { tree.merge(try source.read(report, release)) }
+
+        for source in fragments {
+            tree.merge(try source.read(report, release))
+        }
+
         let settings = tree
         let shape = try ClusterShape.read(tree)
-        if let shape { tree.complete(for: shape, report) }
+        if let shape {
+            tree.complete(for: shape, report)
+        }
+
         var configuration = inputs.flags.isDevMode ? AgentConfiguration.development : AgentConfiguration()
         configuration.settings = settings
         configuration.facts = inputs.facts
         configuration.simulation.release = release
         configuration.simulation.shape = shape
-        if configuration.simulation.isCluster { configuration.useProductionTimings() }
+
+        if configuration.simulation.isCluster {
+            configuration.useProductionTimings()
+        }
+
         var definitions = DefinitionReader(report: report, release: release)
         try configuration.fill(from: StanzaReader(tree, report: report), inputs.facts, &definitions)
         try configuration.checkAgentReleases()
         try configuration.validate(inputs.facts, report, definitions.refusals)
+
         if !report.withoutEffect.isEmpty {
             report.warn(ConfigurationReport.noEffect + report.withoutEffect.joined(separator: ", "))
         }
+
         return (configuration, report.warnings)
     }
 
-    private static func release(_ files: [ConfigurationSource], _ flags: AgentFlags, _ fragments: [ConfigurationSource])
-        throws(FormatError) -> ConsulRelease
-    {
+    private static func release(
+        _ files: [ConfigurationSource],
+        _ flags: AgentFlags,
+        _ fragments: [ConfigurationSource]
+    ) throws(FormatError) -> ConsulRelease {
         let flag = flags.values.table("simulation").string("consul_version") ?? ""
         let names = files.map(\.consulVersion) + [flag] + fragments.map(\.consulVersion)
         guard let name = names.last(where: { !$0.isEmpty }) else { return .standard }
-        if let release = ConsulRelease(name) { return release }
+
+        if let release = ConsulRelease(name) {
+            return release
+        }
+
         let refusal = "simulation.consul_version: must be \(ConsulRelease.form), not \(GoQuote.quote(name))"
         throw FormatError(GoMultiError.text([refusal]))
     }
@@ -60,8 +83,18 @@ extension AgentConfiguration {
 
     /// Returns the reason why a release would not start with these settings, or nil if it would.
     func refusal(by release: ConsulRelease) -> String? {
-        let source = ConfigurationSource(name: "the configuration", format: .json, text: settings.json.json)
-        do throws(FormatError) { _ = try source.read(ConfigurationReport(), release) } catch { return error.message }
+        let source = ConfigurationSource(
+            name: "the configuration",
+            format: .json,
+            text: settings.json.json
+        )
+
+        do throws(FormatError) {
+            _ = try source.read(ConfigurationReport(), release)
+        } catch {
+            return error.message
+        }
+
         return nil
     }
 
@@ -91,22 +124,32 @@ extension AgentConfiguration {
         configuration.raft.heartbeatTimeout = .milliseconds(35)
         configuration.raft.leaderLeaseTimeout = .milliseconds(20)
         configuration.ui.isEnabled = true
+
         for pool in [\AgentConfiguration.gossipLAN, \AgentConfiguration.gossipWAN] {
             configuration[keyPath: pool].gossipInterval = .milliseconds(100)
             configuration[keyPath: pool].probeInterval = .milliseconds(100)
             configuration[keyPath: pool].probeTimeout = .milliseconds(100)
             configuration[keyPath: pool].suspicionMultiplier = 3
         }
+
         return configuration
     }
 
     private mutating func fill(
-        from root: StanzaReader, _ facts: ConfigurationFacts, _ definitions: inout DefinitionReader
+        from root: StanzaReader,
+        _ facts: ConfigurationFacts,
+        _ definitions: inout DefinitionReader
     ) throws(FormatError) {
         let isServer = root.tree.bool("server") ?? server.isEnabled
-        if !isDevMode { leave = Leave(isServer: isServer) }
+        if !isDevMode {
+            leave = Leave(isServer: isServer)
+        }
+
         server.enableStreaming = isServer
-        if isServer { ports.grpcTLS = 8503 }
+        if isServer {
+            ports.grpcTLS = 8503
+        }
+
         run(as: simulation.release)
         root.read(into: &self)
         nodeChecks = root.tree.records("checks").map { definitions.check($0) }
@@ -115,25 +158,36 @@ extension AgentConfiguration {
         try ports.complete(root.stanza("ports"))
         try addresses.read(root, ports, facts.interfaces, simulation.release)
         try readTemplates(root, facts.interfaces)
+
         for segment in root.tree.records("segments") where segment.int("port") ?? 0 <= 0 {
             let name = GoQuote.quote(segment.string("name") ?? "")
             throw FormatError("Port for segment \(name) cannot be <= 0")
         }
+
         telemetry.readFilter(root.stanza("telemetry"))
         try performance.check()
         autoConfig.complete(root.stanza("auto_config"), environmentToken: facts.introToken)
-        if autoEncrypt.allowTLS || autoConfig.isEnabled { connect.isEnabled = true }
+
+        if autoEncrypt.allowTLS || autoConfig.isEnabled {
+            connect.isEnabled = true
+        }
+
         try connect.checkVirtualRanges()
         try connect.checkFederation()
         try configEntries.check(simulation.release)
         try join.readNetworks(root)
         ui.complete(root)
         identity.complete(root.tree, hostName: facts.hostName)
-        if agent.sessionTTLMin == .zero { agent.sessionTTLMin = .seconds(10) }
+
+        if agent.sessionTTLMin == .zero {
+            agent.sessionTTLMin = .seconds(10)
+        }
+
         simulation.completeRoles(root, isDevMode: isDevMode)
         try tls.read(root.stanza("tls"), simulation.release)
         try checkGRPCPorts(root.tree, root.report)
         try cache.check()
+
         if server.bootstrapExpect == 1 {
             server.bootstrap = true
             server.bootstrapExpect = 0
@@ -141,25 +195,39 @@ extension AgentConfiguration {
         }
     }
 
-    private mutating func readTemplates(_ root: StanzaReader, _ interfaces: NetworkInterfaces) throws(FormatError) {
+    private mutating func readTemplates(
+        _ root: StanzaReader,
+        _ interfaces: NetworkInterfaces
+    ) throws(FormatError) {
         let expander = AddressExpander(interfaces: interfaces, report: root.report)
         for text in root.tree.strings("recursors") ?? [] {
             for recursor in try expander.recursors(text) where !dns.recursors.contains(recursor) {
                 dns.recursors.append(recursor)
             }
         }
+
         join.lan = expander.texts("retry_join", root.tree.strings("retry_join") ?? [])
         join.wan = expander.texts("retry_join_wan", root.tree.strings("retry_join_wan") ?? [])
-        server.primaryGateways = expander.texts("primary_gateways", root.tree.strings("primary_gateways") ?? [])
+        server.primaryGateways = expander.texts(
+            "primary_gateways",
+            root.tree.strings("primary_gateways") ?? []
+        )
     }
 
     /// Rejects TLS on the plain gRPC port, which has been unsupported since Consul 1.14. Certificates under the
     /// deprecated top-level keys only cause a warning, because older deployment guides use them.
-    private func checkGRPCPorts(_ tree: ConfigurationTree, _ report: ConfigurationReport) throws(FormatError) {
+    private func checkGRPCPorts(
+        _ tree: ConfigurationTree,
+        _ report: ConfigurationReport
+    ) throws(FormatError) {
         let hasAutoCert = isGivenCertificates && tls.grpc.useAutoCert
-        guard !tls.grpc.certFile.isEmpty || hasAutoCert, ports.grpc >= 0, !tree.table("ports").has("grpc_tls") else {
+        guard !tls.grpc.certFile.isEmpty || hasAutoCert,
+            ports.grpc >= 0,
+            !tree.table("ports").has("grpc_tls")
+        else {
             return
         }
+
         let message =
             "the `ports.grpc` listener no longer supports TLS. Use `ports.grpc_tls` instead. This message is appearing "
             + "because GRPC is configured to use TLS, but `ports.grpc_tls` is not defined"
@@ -173,7 +241,10 @@ extension AgentConfiguration {
     /// `reloadConfigInternal`). Settings that cannot change at run time keep their values.
     func reloaded(from new: AgentConfiguration) -> AgentConfiguration {
         var result = self
-        if new.log.level != nil { result.log.levelName = new.log.levelName }
+        if new.log.level != nil {
+            result.log.levelName = new.log.levelName
+        }
+
         result.acl.tokens = new.acl.tokens
         // The first leader creates this token, and only once.
         result.acl.tokens.initialManagement = acl.tokens.initialManagement
@@ -181,9 +252,11 @@ extension AgentConfiguration {
         result.nodeChecks = new.nodeChecks
         result.identity.nodeMeta = new.identity.nodeMeta
         result.http = new.http
+
         // Neither the domains nor the timeouts of handshakes can change at run time.
         result.dns = new.dns
-        (result.dns.domain, result.dns.alternateDomain) = (dns.domain, dns.alternateDomain)
+        result.dns.domain = dns.domain
+        result.dns.alternateDomain = dns.alternateDomain
         result.limits = new.limits
         result.limits.httpsHandshakeTimeout = limits.httpsHandshakeTimeout
         result.limits.rpcHandshakeTimeout = limits.rpcHandshakeTimeout
@@ -200,6 +273,7 @@ extension AgentConfiguration {
         result.agent.xdsUpdates = new.agent.xdsUpdates
         result.configEntries = new.configEntries
         result.watches = new.watches
+
         // Other processes start the agent from these settings when it moves to their cluster.
         result.settings = new.settings
         return result

@@ -7,30 +7,45 @@ extension AgentConfiguration {
     package func checkBeforeStart() throws(FormatError) {
         try refuse(
             if: log.level == nil,
-            "Invalid log level: \(log.levelName). Valid log levels are: [TRACE DEBUG INFO WARN ERR ERROR]")
-        if identity.nodeID.isEmpty { return }
+            "Invalid log level: \(log.levelName). Valid log levels are: [TRACE DEBUG INFO WARN ERR ERROR]"
+        )
+
+        if identity.nodeID.isEmpty {
+            return
+        }
+
         _ = try attempt(
-            UUIDText.parse(identity.nodeID), failure: "failed to setup node ID: specified NodeID is invalid")
+            UUIDText.parse(identity.nodeID),
+            failure: "failed to setup node ID: specified NodeID is invalid"
+        )
     }
 
     /// The error that ends the agent right after its banner, or nil.
     var startRefusal: String? {
-        if let refusal = keyRefusal { return "Failed to configure keyring: \(refusal)" }
+        if let refusal = keyRefusal {
+            return "Failed to configure keyring: \(refusal)"
+        }
         let role = server.isEnabled ? "server" : "client"
         return (protocolRefusal ?? policyRefusal).map { "Failed to start Consul \(role): \($0)" }
     }
 
     private var keyRefusal: String? {
-        guard !encryption.key.isEmpty, let key = try? Base64.standard.decode(encryption.key),
+        guard !encryption.key.isEmpty,
+            let key = try? Base64.standard.decode(encryption.key),
             ![16, 24, 32].contains(key.count)
-        else { return nil }
+        else {
+            return nil
+        }
+
         let refusal = "key size must be 16, 24 or 32 bytes"
         return encryption.disableKeyringFile ? refusal : "Invalid key: " + refusal
     }
 
     private var protocolRefusal: String? {
         let version = raft.rpcProtocolVersion
-        if (2...3).contains(version) { return nil }
+        if (2...3).contains(version) {
+            return nil
+        }
         return "Protocol version '\(version)' too \(version < 2 ? "low" : "high"). Must be in range: [2, 3]"
     }
 
@@ -41,6 +56,7 @@ extension AgentConfiguration {
         if !["allow", "deny", "async-cache", "extend-cache"].contains(acl.downPolicy) {
             return "Unsupported down ACL policy: \(acl.downPolicy)"
         }
+
         return nil
     }
 
@@ -52,20 +68,30 @@ extension AgentConfiguration {
         let segment = server.isEnabled ? "<all>" : ""
         let built = simulation.release.build.date.dropLast().split(separator: "T").joined(separator: " ") + " +0000 UTC"
         var lines = [
-            ("Version", "'\(simulation.release)'"), ("Build Date", "'\(built)'"), ("Node ID", "'\(identity.nodeID)'"),
-            ("Node name", "'\(identity.nodeName)'"), ("Datacenter", "'\(identity.datacenter)' (Segment: '\(segment)')"),
-            ("Server", "\(server.isEnabled) (Bootstrap: \(server.bootstrap))"), ("Client Addr", clientLine),
+            ("Version", "'\(simulation.release)'"),
+            ("Build Date", "'\(built)'"),
+            ("Node ID", "'\(identity.nodeID)'"),
+            ("Node name", "'\(identity.nodeName)'"),
+            ("Datacenter", "'\(identity.datacenter)' (Segment: '\(segment)')"),
+            ("Server", "\(server.isEnabled) (Bootstrap: \(server.bootstrap))"),
+            ("Client Addr", clientLine),
             ("Cluster Addr", "\(addresses.advertiseLAN) (LAN: \(ports.serfLAN), WAN: \(ports.serfWAN))"),
             ("Gossip Encryption", "\(!encryption.key.isEmpty)"),
-            ("Auto-Encrypt-TLS", "\(autoEncrypt.tls || autoEncrypt.allowTLS)"), ("ACL Enabled", "\(acl.isEnabled)"),
+            ("Auto-Encrypt-TLS", "\(autoEncrypt.tls || autoEncrypt.allowTLS)"),
+            ("ACL Enabled", "\(acl.isEnabled)"),
         ]
-        if server.isEnabled { lines.append(("Reporting Enabled", "false")) }
+
+        if server.isEnabled {
+            lines.append(("Reporting Enabled", "false"))
+        }
+
         lines += [
             ("ACL Default Policy", acl.defaultPolicy),
             ("HTTPS TLS", "\(tls.https.verification), Min Version: \(tls.https.minVersion)"),
             ("gRPC TLS", "Verify Incoming: \(tls.grpc.verifyIncoming), Min Version: \(tls.grpc.minVersion)"),
             ("Internal RPC TLS", internalRPCLine),
         ]
+
         let body = lines.map { "    " + Self.aligned($0.0) + ": " + $0.1 }.joined(separator: "\n")
         return "==> Starting Consul agent...\n" + body + "\n" + end
     }
@@ -86,5 +112,7 @@ extension AgentConfiguration {
 }
 
 extension AgentConfiguration.TLS.Listener {
-    fileprivate var verification: String { "Verify Incoming: \(verifyIncoming), Verify Outgoing: \(verifyOutgoing)" }
+    fileprivate var verification: String {
+        "Verify Incoming: \(verifyIncoming), Verify Outgoing: \(verifyOutgoing)"
+    }
 }

@@ -2,19 +2,25 @@
 
 extension AgentConfiguration {
     /// Rejects invalid settings with Consul's errors, in its order (agent/config/builder.go `validate`).
-    func validate(_ facts: ConfigurationFacts, _ report: ConfigurationReport, _ refusedDefinitions: [String])
-        throws(FormatError)
-    {
+    func validate(
+        _ facts: ConfigurationFacts,
+        _ report: ConfigurationReport,
+        _ refusedDefinitions: [String]
+    ) throws(FormatError) {
         try refuse(
             if: raft.protocolVersion != 3,
-            "raft_protocol version \(raft.protocolVersion) is not supported by this version of Consul")
+            "raft_protocol version \(raft.protocolVersion) is not supported by this version of Consul"
+        )
+
         try Self.checkBasicName("datacenter", identity.datacenter)
         let isLabel = ConfigEntry.isLabel(identity.datacenter) && identity.datacenter.utf8.count < 64
         if simulation.release.has(.datacenterWarning) && !isLabel {
             report.warn(
                 "Datacenter : \(GoQuote.quote(identity.datacenter)) will not be PKI X.509 compatible due to invalid "
-                    + "characters. Valid characters include lowercase alphanumeric characters with dashes in between.")
+                    + "characters. Valid characters include lowercase alphanumeric characters with dashes in between."
+            )
         }
+
         try refuse(if: identity.dataDirectory.isEmpty && !isDevMode, "data_dir cannot be empty")
         try ui.validate()
         try checkDataDirectory(facts)
@@ -27,35 +33,57 @@ extension AgentConfiguration {
         try checkServerFiles(facts)
         try checkUniqueAddresses()
         try report.check()
-        if let refusal = refusedDefinitions.first { throw FormatError(refusal) }
+
+        if let refusal = refusedDefinitions.first {
+            throw FormatError(refusal)
+        }
+
         try connect.checkProvider()
         try checkRoles()
         warn(report)
         try checkOpenFiles(facts)
         try checkAutoConfig(report)
-        if checks.enableScripts && !acl.isEnabled && http.allowWriteFrom.isEmpty { report.warn(Self.scriptWarning) }
+
+        if checks.enableScripts && !acl.isEnabled && http.allowWriteFrom.isEmpty {
+            report.warn(Self.scriptWarning)
+        }
     }
 
-    static func checkBasicName(_ field: String, _ name: String, mayBeEmpty: Bool = false) throws(FormatError) {
+    static func checkBasicName(
+        _ field: String,
+        _ name: String,
+        mayBeEmpty: Bool = false
+    ) throws(FormatError) {
         if name.isEmpty {
-            if mayBeEmpty { return }
+            if mayBeEmpty {
+                return
+            }
             throw FormatError("\(field) cannot be empty")
         }
+
         let isBasic = name.utf8.allSatisfy { byte in
             (0x61...0x7a).contains(byte) || (0x30...0x39).contains(byte) || byte == UInt8(ascii: "_")
                 || byte == UInt8(ascii: "-")
         }
+
         try refuse(
             if: !isBasic,
-            "\(field) can only contain lowercase alphanumeric, - or _ characters. received: \(GoQuote.quote(name))")
+            "\(field) can only contain lowercase alphanumeric, - or _ characters. received: \(GoQuote.quote(name))"
+        )
     }
 
     private func checkDataDirectory(_ facts: ConfigurationFacts) throws(FormatError) {
-        if isDevMode { return }
+        if isDevMode {
+            return
+        }
+
         switch facts.status(identity.dataDirectory) {
-        case .absent, .directory: return
-        case .file: throw FormatError("data_dir \(GoQuote.quote(identity.dataDirectory)) is not a directory")
-        case .unknown(let reason): throw FormatError("Error getting info on data_dir: \(reason)")
+        case .absent, .directory:
+            return
+        case .file:
+            throw FormatError("data_dir \(GoQuote.quote(identity.dataDirectory)) is not a directory")
+        case .unknown(let reason):
+            throw FormatError("Error getting info on data_dir: \(reason)")
         }
     }
 
@@ -66,11 +94,13 @@ extension AgentConfiguration {
         if !name.utf8.allSatisfy(Self.isHostNameByte) {
             report.warn(
                 "Node name \(quoted) will not be discoverable via DNS due to invalid characters. Valid characters "
-                    + "include all alpha-numerics and dashes.")
+                    + "include all alpha-numerics and dashes."
+            )
         } else if name.utf8.count > 63 {
             report.warn(
                 "Node name \(quoted) will not be discoverable via DNS due to it being too long. Valid lengths are "
-                    + "between 1 and 63 bytes.")
+                    + "between 1 and 63 bytes."
+            )
         }
     }
 
@@ -82,41 +112,68 @@ extension AgentConfiguration {
     static let segmentsRefusal = "Network segments are not supported in this version of Consul"
 
     private func checkAddresses() throws(FormatError) {
-        try refuse(if: addresses.advertiseLAN.isUnspecified, "Advertise address cannot be 0.0.0.0, :: or [::]")
-        try refuse(if: addresses.advertiseWAN.isUnspecified, "Advertise WAN address cannot be 0.0.0.0, :: or [::]")
+        try refuse(
+            if: addresses.advertiseLAN.isUnspecified,
+            "Advertise address cannot be 0.0.0.0, :: or [::]"
+        )
+
+        try refuse(
+            if: addresses.advertiseWAN.isUnspecified,
+            "Advertise WAN address cannot be 0.0.0.0, :: or [::]"
+        )
+
         try refuse(if: identity.hasSegments, Self.segmentsRefusal)
         try refuse(if: addresses.dns.contains(where: \.isUnix), "DNS address cannot be a unix socket")
+
         if dns.recursors.contains(where: ["0.0.0.0", "::", "[::]"].contains) {
             throw FormatError("DNS recursor address cannot be 0.0.0.0, :: or [::]")
         }
+
         let reserved = ["service", "connect", "node", "query", "addr", identity.datacenter]
         try refuse(
             if: reserved.contains(where: { dns.alternateDomain.hasPrefix($0 + ".") }),
-            "alt_domain cannot start with {service,connect,node,query,addr,\(identity.datacenter)}")
+            "alt_domain cannot start with {service,connect,node,query,addr,\(identity.datacenter)}"
+        )
     }
 
     private func checkServerMode() throws(FormatError) {
-        try refuse(if: server.bootstrap && !server.isEnabled, "'bootstrap = true' requires 'server = true'")
+        try refuse(
+            if: server.bootstrap && !server.isEnabled,
+            "'bootstrap = true' requires 'server = true'"
+        )
+
         let expected = server.bootstrapExpect
-        try refuse(if: expected < 0, "bootstrap_expect cannot be \(expected). Must be greater than or equal to zero")
+        try refuse(
+            if: expected < 0,
+            "bootstrap_expect cannot be \(expected). Must be greater than or equal to zero"
+        )
+
         guard expected > 0 else { return }
+
         try refuse(if: !server.isEnabled, "'bootstrap_expect > 0' requires 'server = true'")
         try refuse(if: isDevMode, "'bootstrap_expect > 0' not allowed in dev mode")
-        try refuse(if: server.bootstrap, "'bootstrap_expect > 0' and 'bootstrap = true' are mutually exclusive")
+        try refuse(
+            if: server.bootstrap,
+            "'bootstrap_expect > 0' and 'bootstrap = true' are mutually exclusive"
+        )
     }
 
     private func checkSettings() throws(FormatError) {
         try refuse(
             if: checks.outputMaxSize < 1,
-            "check_output_max_size must be positive, to discard check output use the discard_check_output flag")
+            "check_output_max_size must be positive, to discard check output use the discard_check_output flag"
+        )
+
         try Self.checkNotNegative("autopilot.max_trailing_logs", autopilot.maxTrailingLogs)
         try Self.checkBasicName("primary_datacenter", identity.primaryDatacenter, mayBeEmpty: true)
         try refuse(if: !isDevMode && ui.isEnabled && !ui.directory.isEmpty, UI.conflictMessage)
         try Self.checkNotNegative("dns_config.udp_answer_limit", dns.udpAnswerLimit)
         try Self.checkNotNegative("dns_config.a_record_limit", dns.aRecordLimit)
+
         if let refusal = Metadata.refusal(ofNode: StringMap(identity.nodeMeta)) {
             throw FormatError("node_meta invalid: \(refusal)")
         }
+
         _ = try attempt(Base64.standard.decode(encryption.key), failure: "encrypt has invalid key")
     }
 
@@ -133,7 +190,9 @@ extension AgentConfiguration {
             }
             try refuse(if: !join.wan.isEmpty, "'retry_join_wan' is incompatible with \(setting)")
         }
+
         guard !server.primaryGateways.isEmpty else { return }
+
         try refuse(if: !server.isEnabled, "'primary_gateways' requires 'server = true'")
         if identity.isInPrimaryDatacenter {
             throw FormatError("'primary_gateways' should only be configured in a secondary datacenter")
@@ -142,12 +201,17 @@ extension AgentConfiguration {
 
     private func checkServerFiles(_ facts: ConfigurationFacts) throws(FormatError) {
         guard server.isEnabled else { return }
+
         let hasDefault = simulation.release.has(.logStoreChoice)
         if !(["boltdb", "wal"] + (hasDefault ? ["default"] : [])).contains(raft.logStore.backend) {
             throw FormatError("raft_logstore.backend must be one of 'boltdb' or 'wal'")
         }
+
         try refuse(
-            if: raft.logStore.walSegmentMegabytes < 1, "raft_logstore.wal.segment_size_mb cannot be less than 1MB")
+            if: raft.logStore.walSegmentMegabytes < 1,
+            "raft_logstore.wal.segment_size_mb cannot be less than 1MB"
+        )
+
         if raft.logStore.walSegmentMegabytes > 1024 {
             throw FormatError("raft_logstore.wal.segment_size_mb cannot be greater than 1024 (1GiB)")
         }
@@ -157,24 +221,47 @@ extension AgentConfiguration {
         var owners: [ConfiguredAddress: String] = [:]
         func claim(_ name: String, _ address: ConfiguredAddress) throws(FormatError) {
             // Port 0 stands for any free port, so it cannot conflict.
-            if case .ip(_, port: 0) = address { return }
+            if case .ip(_, port: 0) = address {
+                return
+            }
             if let owner = owners[address] {
                 throw FormatError("\(name) address \(address) already configured for \(owner)")
             }
+
             owners[address] = name
         }
-        for address in addresses.dns { try claim("DNS", address) }
-        for address in addresses.http { try claim("HTTP", address) }
-        for address in addresses.https { try claim("HTTPS", address) }
+
+        for address in addresses.dns {
+            try claim("DNS", address)
+        }
+
+        for address in addresses.http {
+            try claim("HTTP", address)
+        }
+
+        for address in addresses.https {
+            try claim("HTTPS", address)
+        }
+
         try claim("RPC Advertise", .ip(addresses.advertiseLAN, port: ports.server))
         try claim("Serf Advertise LAN", .ip(addresses.advertiseLAN, port: ports.serfLAN))
-        if ports.serfWAN >= 0 { try claim("Serf Advertise WAN", .ip(addresses.advertiseWAN, port: ports.serfWAN)) }
+
+        if ports.serfWAN >= 0 {
+            try claim("Serf Advertise WAN", .ip(addresses.advertiseWAN, port: ports.serfWAN))
+        }
     }
 
     private func checkRoles() throws(FormatError) {
-        try refuse(if: server.isEnabled && autoEncrypt.tls, "auto_encrypt.tls can only be used on a client.")
         try refuse(
-            if: !server.isEnabled && autoEncrypt.allowTLS, "auto_encrypt.allow_tls can only be used on a server.")
+            if: server.isEnabled && autoEncrypt.tls,
+            "auto_encrypt.tls can only be used on a client."
+        )
+
+        try refuse(
+            if: !server.isEnabled && autoEncrypt.allowTLS,
+            "auto_encrypt.allow_tls can only be used on a server."
+        )
+
         if server.isEnabled && leave.advertisedReconnectTimeout != .zero {
             throw FormatError("advertise_reconnect_timeout can only be used on a client")
         }
@@ -185,37 +272,53 @@ extension AgentConfiguration {
         guard wanted > 0, let limit = facts.openFileLimit, limit < UInt64(wanted) &+ 20 else { return }
         throw FormatError(
             "system allows a max of \(limit) file descriptors, but limits.http_max_conns_per_client: \(wanted) "
-                + "needs at least \(UInt64(wanted) &+ 20)")
+                + "needs at least \(UInt64(wanted) &+ 20)"
+        )
     }
 
     private func checkAutoConfig(_ report: ConfigurationReport) throws(FormatError) {
         if autoConfig.isEnabled && autoEncrypt.tls {
             throw FormatError("both auto_encrypt.tls and auto_config.enabled cannot be set to true.")
         }
+
         if autoConfig.authorizerEnabled {
             try refuse(
-                if: !server.isEnabled, "auto_config.authorization.enabled cannot be set to true for client agents")
+                if: !server.isEnabled,
+                "auto_config.authorization.enabled cannot be set to true for client agents"
+            )
+
             try refuse(
                 if: tls.internalRPC.certFile.isEmpty,
-                "auto_config.authorization.enabled cannot be set without providing a TLS certificate for the server")
+                "auto_config.authorization.enabled cannot be set without providing a TLS certificate for the server"
+            )
         }
+
         guard autoConfig.isEnabled else { return }
+
         try refuse(
             if: !tls.internalRPC.verifyOutgoing,
-            "auto_config.enabled cannot be set without configuring TLS for server communications")
+            "auto_config.enabled cannot be set without configuring TLS for server communications"
+        )
+
         try refuse(if: server.isEnabled, "auto_config.enabled cannot be set to true for server agents.")
         switch (autoConfig.introToken.isEmpty, autoConfig.introTokenFile.isEmpty) {
         case (false, false):
             report.warn(
-                "Both an intro token and intro token file are set. The intro token will be used instead of the file")
+                "Both an intro token and intro token file are set. The intro token will be used instead of the file"
+            )
         case (true, true):
             throw FormatError(
                 "One of auto_config.intro_token, auto_config.intro_token_file or the CONSUL_INTRO_TOKEN environment "
-                    + "variable must be set to enable auto_config")
-        default: break
+                    + "variable must be set to enable auto_config"
+            )
+        default:
+            break
         }
+
         try refuse(
-            if: autoConfig.serverAddresses.isEmpty, "auto_config.enabled is set without providing a list of addresses")
+            if: autoConfig.serverAddresses.isEmpty,
+            "auto_config.enabled is set without providing a list of addresses"
+        )
     }
 
     // MARK: Warnings
@@ -236,26 +339,32 @@ extension AgentConfiguration {
             if !isDevMode && expected == 2 {
                 report.warn(
                     "bootstrap_expect = 2: A cluster with 2 servers will provide no failure tolerance. "
-                        + "\(quorumPage)")
+                        + "\(quorumPage)"
+                )
             }
+
             if expected > 2 && expected % 2 == 0 {
                 report.warn(
                     "bootstrap_expect is even number: A cluster with an even number of servers does not achieve "
-                        + "optimum fault tolerance. \(quorumPage)")
+                        + "optimum fault tolerance. \(quorumPage)"
+                )
             }
         }
+
         if server.isEnabled && server.bootstrap && expected == 0 {
             report.warn("bootstrap = true: do not enable unless necessary")
         }
         if server.isEnabled && !isDevMode && !server.bootstrap && expected > 1 {
             report.warn("bootstrap_expect > 0: expecting \(expected) servers")
         }
+
         warnOfStreaming(report)
         if autoEncrypt.allowTLS && !tls.internalRPC.verifyIncoming {
             report.warn(
                 "if auto_encrypt.allow_tls is turned on, tls.internal_rpc.verify_incoming should be enabled "
                     + "(either explicitly or via tls.defaults.verify_incoming). It is necessary to turn it off during "
-                    + "a migration to TLS, but it should definitely be turned on afterwards.")
+                    + "a migration to TLS, but it should definitely be turned on afterwards."
+            )
         }
     }
 

@@ -58,26 +58,48 @@ package struct AgentConfiguration: Sendable, ConfigurationPart {
     ].flatMap { $0 }
 
     private static let tables: [ConfigurationKey<Self>] = [
-        .table("ports", \.ports), .table("telemetry", \.telemetry), .table("performance", \.performance),
-        .table("auto_encrypt", \.autoEncrypt), .table("auto_config", \.autoConfig), .table("connect", \.connect),
+        .table("ports", \.ports),
+        .table("telemetry", \.telemetry),
+        .table("performance", \.performance),
+        .table("auto_encrypt", \.autoEncrypt),
+        .table("auto_config", \.autoConfig),
+        .table("connect", \.connect),
         .table("config_entries", \.configEntries),
         // Consul's own messages have two dots here.
         .table("gossip_lan", \.gossipLAN, prefix: "gossip_lan.."),
-        .table("gossip_wan", \.gossipWAN, prefix: "gossip_wan.."), .table("acl", \.acl), .table("audit", \.audit),
-        .table("autopilot", \.autopilot), .table("limits", \.limits), .table("simulation", \.simulation),
-        .table("tls", \.tls), .table("cache", \.cache),
+        .table("gossip_wan", \.gossipWAN, prefix: "gossip_wan.."),
+        .table("acl", \.acl),
+        .table("audit", \.audit),
+        .table("autopilot", \.autopilot),
+        .table("limits", \.limits),
+        .table("simulation", \.simulation),
+        .table("tls", \.tls),
+        .table("cache", \.cache),
         .custom("watches", .objects, \.watches) { $1.watches = $0.tree.objects("watches") },
     ]
 
     /// Keys that only Consul Enterprise uses, or whose values Consul sets itself.
     private static let otherKeys: [ConfigurationKey<Self>] =
         unread(
-            .string, .asInConsul, "license_path", "license_poll_base_time", "license_poll_max_time",
-            "license_update_base_time", "license_update_max_time", "ae_interval", "check_deregister_interval_min",
-            "check_reap_interval", "revision", "sync_coordinate_interval_min", "version", "version_prerelease",
-            "version_metadata") + unread(.int, .asInConsul, "segment_limit", "segment_name_limit") + [
+            .string,
+            .asInConsul,
+            "license_path",
+            "license_poll_base_time",
+            "license_poll_max_time",
+            "license_update_base_time",
+            "license_update_max_time",
+            "ae_interval",
+            "check_deregister_interval_min",
+            "check_reap_interval",
+            "revision",
+            "sync_coordinate_interval_min",
+            "version",
+            "version_prerelease",
+            "version_metadata"
+        ) + unread(.int, .asInConsul, "segment_limit", "segment_name_limit") + [
             .unread("sync_coordinate_rate_target", .float, .asInConsul),
-            .unread("snapshot_agent", .object, .asInConsul), .unread("reporting", .table(.reporting), .asInConsul),
+            .unread("snapshot_agent", .object, .asInConsul),
+            .unread("reporting", .table(.reporting), .asInConsul),
             .unread("consul", .table(.internalTimings), .asInConsul),
             .unread("feature_gates", .any, .missing("There are no feature gates")).since(.featureGates),
         ]
@@ -85,31 +107,66 @@ package struct AgentConfiguration: Sendable, ConfigurationPart {
     /// Old names. `applyDeprecatedKeys` moves their values to the new ones.
     private static let renamedKeys: [ConfigurationKey<Self>] =
         unread(
-            .string, .renamed, "acl_agent_master_token", "acl_agent_token", "acl_token", "acl_master_token",
-            "acl_replication_token", "acl_datacenter", "acl_default_policy", "acl_down_policy", "acl_ttl", "ca_file",
-            "ca_path", "cert_file", "key_file", "tls_cipher_suites", "tls_min_version")
+            .string,
+            .renamed,
+            "acl_agent_master_token",
+            "acl_agent_token",
+            "acl_token",
+            "acl_master_token",
+            "acl_replication_token",
+            "acl_datacenter",
+            "acl_default_policy",
+            "acl_down_policy",
+            "acl_ttl",
+            "ca_file",
+            "ca_path",
+            "cert_file",
+            "key_file",
+            "tls_cipher_suites",
+            "tls_min_version"
+        )
         + unread(
-            .bool, .renamed, "acl_enable_key_list_policy", "enable_acl_replication", "verify_incoming",
-            "verify_incoming_https", "verify_incoming_rpc", "verify_outgoing", "verify_server_hostname",
-            "tls_prefer_server_cipher_suites") + unread(.strings, .renamed, "start_join", "start_join_wan")
+            .bool,
+            .renamed,
+            "acl_enable_key_list_policy",
+            "enable_acl_replication",
+            "verify_incoming",
+            "verify_incoming_https",
+            "verify_incoming_rpc",
+            "verify_outgoing",
+            "verify_server_hostname",
+            "tls_prefer_server_cipher_suites"
+        ) + unread(.strings, .renamed, "start_join", "start_join_wan")
 
-    private static func unread(_ kind: ConfigurationField.Kind, _ reason: Unread, _ names: String...)
-        -> [ConfigurationKey<Self>]
-    { names.map { .unread($0, kind, reason) } }
+    private static func unread(
+        _ kind: ConfigurationField.Kind,
+        _ reason: Unread,
+        _ names: String...
+    ) -> [ConfigurationKey<Self>] {
+        names.map { .unread($0, kind, reason) }
+    }
 }
 
 extension Stanza {
     static let root = Stanza(AgentConfiguration.self)
 
     fileprivate static let reporting = Stanza {
-        [.table("license", Stanza { [.bools("enabled")] }), .strings("snapshot_retention_time").since(.newSettings)]
+        [
+            .table("license", Stanza { [.bools("enabled")] }),
+            .strings("snapshot_retention_time").since(.newSettings),
+        ]
     }
 
     fileprivate static let internalTimings = Stanza {
         [
             .table(
-                "coordinate", Stanza { [.ints("update_batch_size", "update_max_batches"), .strings("update_period")] }),
-            .table("raft", Stanza { [.strings("election_timeout", "heartbeat_timeout", "leader_lease_timeout")] }),
+                "coordinate",
+                Stanza { [.ints("update_batch_size", "update_max_batches"), .strings("update_period")] }
+            ),
+            .table(
+                "raft",
+                Stanza { [.strings("election_timeout", "heartbeat_timeout", "leader_lease_timeout")] }
+            ),
             .table("server", Stanza { [.strings("health_interval")] }),
         ]
     }

@@ -8,5 +8,7 @@ struct AutoTLSCertificate: Equatable, Sendable, BinaryRecord {
     /// The roots of the Connect CA. With `verify_incoming`, they are trusted for client certificates, too.
     var roots = ""
 
-    mutating func fields(_ io: inout some BinaryFields) { io(&chain, &key, &roots) }
+    mutating func fields(_ io: inout some BinaryFields) {
+        io(&chain, &key, &roots)
+    }
 }

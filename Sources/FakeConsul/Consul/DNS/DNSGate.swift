@@ -9,23 +9,39 @@ enum DNSGate {
         case request(DNSMessage)
     }
 
-    enum Route { case zone, reverse, recursors, nobody }
+    enum Route {
+        case zone, reverse, recursors, nobody
+    }
 
     static func receive(_ bytes: [UInt8]) -> Reception {
-        guard var decoder = DNSDecoder(bytes), !decoder.message.flags.contains(.response) else { return .ignored }
+        guard var decoder = DNSDecoder(bytes),
+            !decoder.message.flags.contains(.response)
+        else {
+            return .ignored
+        }
+
         let opcode = decoder.message.opcode
         guard opcode == DNSOpcode.query || opcode == DNSOpcode.notify else {
             var refusal = refusal(of: decoder.message, .notImplemented)
             refusal.opcode = opcode
             return .refused(refusal)
         }
+
         let counts = decoder.counts
-        guard counts.questions == 1, counts.answers <= 1, counts.authorities <= 1, counts.additionals <= 2 else {
+        guard counts.questions == 1,
+            counts.answers <= 1,
+            counts.authorities <= 1,
+            counts.additionals <= 2
+        else {
             return .refused(refusal(of: decoder.message, .formatError))
         }
-        do throws(FormatError) { try decoder.decodeSections() } catch {
+
+        do throws(FormatError) {
+            try decoder.decodeSections()
+        } catch {
             return .refused(refusal(of: decoder.message, .formatError))
         }
+
         return .request(decoder.message)
     }
 
@@ -49,11 +65,20 @@ enum DNSGate {
             let isReverse = rest == "arpa."
             if isReverse || rest == settings.domain || (rest == settings.alternateDomain && rest != ".") {
                 found = isReverse ? .reverse : .zone
-                if question.type != .ds { return found }
+                if question.type != .ds {
+                    return found
+                }
             }
-            guard let dot = rest.firstIndex(of: "."), rest.index(after: dot) < rest.endIndex else { break }
+
+            guard let dot = rest.firstIndex(of: "."),
+                rest.index(after: dot) < rest.endIndex
+            else {
+                break
+            }
+
             rest = rest[rest.index(after: dot)...]
         }
+
         return settings.recursors.isEmpty ? found : .recursors
     }
 }

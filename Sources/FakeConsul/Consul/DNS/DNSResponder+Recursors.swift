@@ -6,9 +6,13 @@ extension DNSResponder {
     func recurse(_ item: PendingDNSRequest) {
         order(for: item).inTurn { [unowned self] recursor, next in
             exchange(item.packet, with: recursor, isTCP: item.isTCP, for: item) { [unowned self] bytes in
-                guard let bytes, let reply = Self.reply(bytes, to: item.request.id),
+                guard let bytes,
+                    let reply = Self.reply(bytes, to: item.request.id),
                     reply.code == .noError || reply.code == .nameError
-                else { return next(false) }
+                else {
+                    return next(false)
+                }
+
                 finish(item, bytes)
             }
         } then: { [unowned self] in
@@ -17,12 +21,17 @@ extension DNSResponder {
     }
 
     /// Asks the recursors for the addresses of a name (`resolveCNAME`).
-    func askRecursors(_ name: DNSName, for item: PendingDNSRequest, _ completed: @escaping (DNSFinding) -> Void) {
+    func askRecursors(
+        _ name: DNSName,
+        for item: PendingDNSRequest,
+        _ completed: @escaping (DNSFinding) -> Void
+    ) {
         var random = item.random
         let id = UInt16(truncatingIfNeeded: random.next())
         guard let message = DNSEncoder.encode(DNSMessage(id: id, asking: name, .a), compresses: false) else {
             return completed(.nothing)
         }
+
         order(for: item).inTurn { [unowned self] recursor, next in
             exchange(message, with: recursor, isTCP: false, for: item) { bytes in
                 guard let bytes, let reply = Self.reply(bytes, to: id) else { return next(false) }
@@ -34,16 +43,22 @@ extension DNSResponder {
     }
 
     private static func reply(_ bytes: [UInt8], to id: UInt16) -> DNSMessage? {
-        guard let reply = try? DNSDecoder.decode(bytes), reply.id == id, reply.flags.contains(.response) else {
+        guard let reply = try? DNSDecoder.decode(bytes),
+            reply.id == id,
+            reply.flags.contains(.response)
+        else {
             return nil
         }
+
         return reply
     }
 
     private func order(for item: PendingDNSRequest) -> [String] {
         var recursors = item.settings.recursors
         var random = item.random
-        if item.settings.dns.recursorStrategy == .random { random.shuffle(&recursors) }
+        if item.settings.dns.recursorStrategy == .random {
+            random.shuffle(&recursors)
+        }
         return recursors
     }
 }

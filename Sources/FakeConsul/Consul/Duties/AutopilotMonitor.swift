@@ -30,7 +30,9 @@ struct AutopilotMonitor: Sendable {
     private(set) var state = AutopilotState()
     private var lastUpdate: Instant?
 
-    init(startedAt: Instant) { self.startedAt = startedAt }
+    init(startedAt: Instant) {
+        self.startedAt = startedAt
+    }
 
     mutating func begin(at now: Instant) {
         startedAt = now
@@ -41,7 +43,8 @@ struct AutopilotMonitor: Sendable {
     mutating func resume(stableSince: [String: Instant]) {
         for (place, server) in state.servers.enumerated() {
             guard let since = stableSince[server.id.name] else { continue }
-            (state.servers[place].isHealthy, state.servers[place].stableSince) = (true, since)
+            state.servers[place].isHealthy = true
+            state.servers[place].stableSince = since
         }
     }
 
@@ -71,31 +74,56 @@ struct AutopilotMonitor: Sendable {
         state = next
     }
 
-    private func server(for member: RaftServer, _ findings: Findings, at beat: Instant) -> AutopilotState.Server {
+    private func server(
+        for member: RaftServer,
+        _ findings: Findings,
+        at beat: Instant
+    ) -> AutopilotState.Server {
         let before = state.server(member.id)
         var server = before ?? AutopilotState.Server(id: member.id, address: member.address)
         server.address = member.address
         server.nodeStatus = .left
+
         if let known = findings.known.first(where: { $0.id == member.id }) {
             server.name = known.name
             server.nodeStatus = known.status
             server.version = known.version
             server.meta = known.meta
         }
+
         server.part = member.suffrage == .voter ? .voter : member.suffrage == .staging ? .staging : .nonVoter
-        if member.id == findings.leader { server.part = .leader }
+        if member.id == findings.leader {
+            server.part = .leader
+        }
+
         // A server that does not answer is judged by its last statistics.
-        if let statistics = findings.statistics[member.id] { server.statistics = statistics }
+        if let statistics = findings.statistics[member.id] {
+            server.statistics = statistics
+        }
+
         let leader = findings.leader.flatMap { findings.statistics[$0] }
         server.isHealthy = isHealthy(server, leader: leader, findings.configuration)
-        if before?.isHealthy != server.isHealthy { server.stableSince = beat }
+
+        if before?.isHealthy != server.isHealthy {
+            server.stableSince = beat
+        }
+
         return server
     }
 
     private func isHealthy(
-        _ server: AutopilotState.Server, leader: AutopilotState.Statistics?, _ configuration: AutopilotConfiguration
+        _ server: AutopilotState.Server,
+        leader: AutopilotState.Statistics?,
+        _ configuration: AutopilotConfiguration
     ) -> Bool {
-        guard let leader, leader.lastIndex > 0, leader.lastTerm > 0, server.nodeStatus == .alive else { return false }
+        guard let leader,
+            leader.lastIndex > 0,
+            leader.lastTerm > 0,
+            server.nodeStatus == .alive
+        else {
+            return false
+        }
+
         let (reach, overflow) = server.statistics.lastIndex.addingReportingOverflow(configuration.maxTrailingLogs)
         return server.statistics.lastContact >= .zero
             && server.statistics.lastContact <= configuration.lastContactThreshold
@@ -105,11 +133,13 @@ struct AutopilotMonitor: Sendable {
     /// Until autopilot has run for the stabilization time, every healthy server counts as stable.
     func promotions(_ configuration: AutopilotConfiguration, at now: Instant) -> [ServerID] {
         guard state.servers.contains(where: { $0.part == .leader }) else { return [] }
+
         let required =
             now - startedAt > configuration.serverStabilizationTime ? configuration.serverStabilizationTime : .zero
-        return state.servers.filter { server in
-            server.part == .nonVoter && server.isHealthy && now - server.stableSince >= required
-        }.map(\.id).sorted()
+        return state.servers
+            .filter { server in server.part == .nonVoter && server.isHealthy && now - server.stableSince >= required }
+            .map(\.id)
+            .sorted()
     }
 
     struct Removals: Equatable, Sendable {
@@ -120,19 +150,29 @@ struct AutopilotMonitor: Sendable {
     }
 
     /// Never removes half of the voters or more at once, and keeps at least `minQuorum` voters.
-    static func removals(from raft: RaftConfiguration, known: [Known], _ configuration: AutopilotConfiguration)
-        -> Removals
-    {
+    static func removals(
+        from raft: RaftConfiguration,
+        known: [Known],
+        _ configuration: AutopilotConfiguration
+    ) -> Removals {
         var removals = Removals()
         guard configuration.cleanupDeadServers else { return removals }
+
         var voters = raft.servers.count { $0.suffrage == .voter }
         var allowed = max(0, voters - 1) / 2
         func mayRemoveVoter() -> Bool {
-            guard voters > 0, UInt64(voters - 1) >= configuration.minQuorum, allowed >= 1 else { return false }
+            guard voters > 0,
+                UInt64(voters - 1) >= configuration.minQuorum,
+                allowed >= 1
+            else {
+                return false
+            }
+
             allowed -= 1
             voters -= 1
             return true
         }
+
         let members = raft.servers.sorted { $0.id < $1.id }
         let statuses = members.map { member in known.first { $0.id == member.id }?.status }
         for (member, status) in zip(members, statuses) where member.suffrage != .voter {
@@ -142,13 +182,20 @@ struct AutopilotMonitor: Sendable {
                 removals.failed.append(member.id)
             }
         }
+
         for (member, status) in zip(members, statuses) where member.suffrage == .voter && status == nil {
-            if mayRemoveVoter() { removals.stale.append(member.id) }
+            if mayRemoveVoter() {
+                removals.stale.append(member.id)
+            }
         }
+
         for (member, status) in zip(members, statuses) where member.suffrage == .voter {
             guard let status, status != .alive else { continue }
-            if mayRemoveVoter() { removals.failed.append(member.id) }
+            if mayRemoveVoter() {
+                removals.failed.append(member.id)
+            }
         }
+
         return removals
     }
 }
@@ -204,24 +251,38 @@ struct AutopilotState: Equatable, Sendable, JSONWritable {
     /// In the order of the Raft configuration.
     var servers: [Server] = []
 
-    func server(_ id: ServerID) -> Server? { servers.first { $0.id == id } }
+    func server(_ id: ServerID) -> Server? {
+        servers.first { $0.id == id }
+    }
 
     /// The voters: first the leader, then the others by how long they have been healthy.
     var voters: [ServerID] {
-        servers.filter(\.hasVote).sorted { a, b in
-            if a.part != b.part { return a.part == .leader }
-            if a.isHealthy != b.isHealthy { return a.isHealthy }
-            if a.stableSince != b.stableSince { return (a.stableSince < b.stableSince) == a.isHealthy }
-            return a.id < b.id
-        }.map(\.id)
+        servers.filter(\.hasVote)
+            .sorted { a, b in
+                if a.part != b.part {
+                    return a.part == .leader
+                }
+                if a.isHealthy != b.isHealthy {
+                    return a.isHealthy
+                }
+                if a.stableSince != b.stableSince {
+                    return (a.stableSince < b.stableSince) == a.isHealthy
+                }
+
+                return a.id < b.id
+            }
+            .map(\.id)
     }
 
     /// `/v1/operator/autopilot/state`.
     func write(to json: inout JSONWriter) {
         let byID = servers.sorted { $0.id < $1.id }.map { (name: $0.id.name, value: $0.details.document) }
         json.members([
-            "Healthy": isHealthy, "FailureTolerance": failureTolerance, "OptimisticFailureTolerance": failureTolerance,
-            "Servers": JSONValue.object(byID), "Leader": servers.first { $0.part == .leader }?.id.name ?? "",
+            "Healthy": isHealthy,
+            "FailureTolerance": failureTolerance,
+            "OptimisticFailureTolerance": failureTolerance,
+            "Servers": JSONValue.object(byID),
+            "Leader": servers.first { $0.part == .leader }?.id.name ?? "",
             "Voters": voters.map(\.name),
         ])
     }
@@ -229,7 +290,8 @@ struct AutopilotState: Equatable, Sendable, JSONWritable {
     /// `/v1/operator/autopilot/health`.
     func writeHealth(to json: inout JSONWriter) {
         json.members([
-            "Healthy": isHealthy, "FailureTolerance": failureTolerance,
+            "Healthy": isHealthy,
+            "FailureTolerance": failureTolerance,
             "Servers": servers.isEmpty ? JSONValue.null : servers.map(\.health).document,
         ])
     }
@@ -238,10 +300,20 @@ struct AutopilotState: Equatable, Sendable, JSONWritable {
 extension AutopilotState.Server {
     fileprivate var details: JSONMembers {
         [
-            "ID": id.name, "Name": name, "Address": address, "NodeStatus": nodeStatus.rawValue, "Version": version,
-            "LastContact": statistics.lastContact, "LastTerm": statistics.lastTerm, "LastIndex": statistics.lastIndex,
-            "Healthy": isHealthy, "StableSince": Timestamp.rfc3339(nanoseconds: stableSince.nanoseconds),
-            "ReadReplica": false, "Status": part.rawValue, "Meta": meta, "NodeType": "voter",
+            "ID": id.name,
+            "Name": name,
+            "Address": address,
+            "NodeStatus": nodeStatus.rawValue,
+            "Version": version,
+            "LastContact": statistics.lastContact,
+            "LastTerm": statistics.lastTerm,
+            "LastIndex": statistics.lastIndex,
+            "Healthy": isHealthy,
+            "StableSince": Timestamp.rfc3339(nanoseconds: stableSince.nanoseconds),
+            "ReadReplica": false,
+            "Status": part.rawValue,
+            "Meta": meta,
+            "NodeType": "voter",
         ]
     }
 
@@ -249,9 +321,17 @@ extension AutopilotState.Server {
         let second: Int64 = 1_000_000_000
         let roundedStableSince = (stableSince + .nanoseconds(second / 2)).seconds &* second
         return [
-            "ID": id.name, "Name": name, "Address": address, "SerfStatus": nodeStatus.serfName, "Version": version,
-            "Leader": part == .leader, "LastContact": statistics.lastContact, "LastTerm": statistics.lastTerm,
-            "LastIndex": statistics.lastIndex, "Healthy": isHealthy, "Voter": hasVote,
+            "ID": id.name,
+            "Name": name,
+            "Address": address,
+            "SerfStatus": nodeStatus.serfName,
+            "Version": version,
+            "Leader": part == .leader,
+            "LastContact": statistics.lastContact,
+            "LastTerm": statistics.lastTerm,
+            "LastIndex": statistics.lastIndex,
+            "Healthy": isHealthy,
+            "Voter": hasVote,
             "StableSince": Timestamp.rfc3339(nanoseconds: roundedStableSince),
         ]
     }

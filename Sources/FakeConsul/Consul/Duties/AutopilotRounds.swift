@@ -6,16 +6,32 @@ final class AutopilotRounds: LeaderDuty {
     private(set) var checking: EventID?
     private(set) var deciding: EventID?
 
-    init(of leader: any Leader) { self.leader = leader }
+    init(of leader: any Leader) {
+        self.leader = leader
+    }
 
     func begin() {
-        if leader.store.autopilot == nil { leader.propose(.autopilot(configuration, isConditional: false)) }
+        if leader.store.autopilot == nil {
+            leader.propose(.autopilot(configuration, isConditional: false))
+        }
         schedule()
     }
 
-    func applied(_ command: Command, _ result: CommandResult) { if case .autopilot = command { schedule() } }
-    func groupChanged() { schedule() }
-    func end() { for event in [checking, deciding].compactMap({ $0 }) { leader.cancel(event) } }
+    func applied(_ command: Command, _ result: CommandResult) {
+        if case .autopilot = command {
+            schedule()
+        }
+    }
+
+    func groupChanged() {
+        schedule()
+    }
+
+    func end() {
+        for event in [checking, deciding].compactMap({ $0 }) {
+            leader.cancel(event)
+        }
+    }
 
     private var configuration: AutopilotConfiguration {
         leader.store.autopilot ?? AutopilotConfiguration(leader.configuration.autopilot)
@@ -28,6 +44,7 @@ final class AutopilotRounds: LeaderDuty {
             let due = leader.health.nextBeat(of: AutopilotMonitor.updateInterval, after: leader.now)
             checking = leader.later(due - leader.now) { [unowned self] in check() }
         }
+
         if deciding == nil, mayNeedDecision {
             let due = leader.health.nextBeat(of: AutopilotMonitor.reconcileInterval, after: leader.now)
             deciding = leader.later(due - leader.now) { [unowned self] in decide() }
@@ -38,7 +55,9 @@ final class AutopilotRounds: LeaderDuty {
         checking = nil
         leader.checkHealth()
         let isSettled = leader.health.state.servers.allSatisfy { $0.isHealthy || $0.nodeStatus != .alive }
-        if !isSettled { schedule() }
+        if !isSettled {
+            schedule()
+        }
     }
 
     private var mayNeedDecision: Bool {
@@ -52,15 +71,29 @@ final class AutopilotRounds: LeaderDuty {
     private func decide() {
         deciding = nil
         leader.checkHealth()
-        for id in leader.health.promotions(configuration, at: leader.now) { promote(id) }
+
+        for id in leader.health.promotions(configuration, at: leader.now) {
+            promote(id)
+        }
+
         removeDeadServers()
         schedule()
     }
 
     func removeDeadServers() {
-        let removals = AutopilotMonitor.removals(from: leader.group, known: leader.knownServers, configuration)
-        for id in removals.stale { remove(id) }
-        for id in removals.failed { leader.forceLeave(id) }
+        let removals = AutopilotMonitor.removals(
+            from: leader.group,
+            known: leader.knownServers,
+            configuration
+        )
+
+        for id in removals.stale {
+            remove(id)
+        }
+
+        for id in removals.failed {
+            leader.forceLeave(id)
+        }
     }
 
     /// The delay before a retry while another change of the group is in progress.
@@ -74,19 +107,27 @@ final class AutopilotRounds: LeaderDuty {
         let group = leader.group
         let id = ServerID(member.nodeID)
         let address = member.serverAddress
-        if group.server(id)?.address == address { return }
+        if group.server(id)?.address == address {
+            return
+        }
+
         guard leader.canChangeGroup else {
             leader.later(Self.pause) { [unowned self] in
                 let status = leader.members.first { $0.identity.nodeID == member.nodeID }?.status
-                if status == .alive { add(member) }
+                if status == .alive {
+                    add(member)
+                }
             }
+
             return
         }
+
         let displaced = group.servers.filter { $0.address == address && $0.id != id }
         let voters = group.servers.count { $0.suffrage == .voter }
         if displaced.count(where: { $0.suffrage == .voter }) > voters - group.quorum {
             return leader.log(.error, AgentLog.Line("agent.server", Self.instability))
         }
+
         if let first = displaced.first {
             remove(first.id)
             let message = "removed server with duplicate address"
@@ -94,12 +135,15 @@ final class AutopilotRounds: LeaderDuty {
             leader.later(Self.pause) { [unowned self] in add(member) }
             return
         }
+
         leader.changeGroup(.addNonvoter(id, address: address)) { $0.server(id)?.address != address }
         removeDeadServers()
         schedule()
     }
 
-    func remove(_ id: ServerID) { leader.changeGroup(.remove(id)) { $0.contains(id) } }
+    func remove(_ id: ServerID) {
+        leader.changeGroup(.remove(id)) { $0.contains(id) }
+    }
 
     func promote(_ id: ServerID) {
         guard let member = leader.group.server(id) else { return }
@@ -112,12 +156,14 @@ final class AutopilotRounds: LeaderDuty {
 extension AutopilotConfiguration {
     init(_ configured: AgentConfiguration.Autopilot) {
         self.init(
-            cleanupDeadServers: configured.cleanupDeadServers, lastContactThreshold: configured.lastContactThreshold,
+            cleanupDeadServers: configured.cleanupDeadServers,
+            lastContactThreshold: configured.lastContactThreshold,
             maxTrailingLogs: UInt64(clamping: configured.maxTrailingLogs),
             minQuorum: UInt64(clamping: configured.minQuorum),
             serverStabilizationTime: configured.serverStabilizationTime,
             redundancyZoneTag: configured.redundancyZoneTag,
-            disableUpgradeMigration: configured.disableUpgradeMigration, upgradeVersionTag: configured.upgradeVersionTag
+            disableUpgradeMigration: configured.disableUpgradeMigration,
+            upgradeVersionTag: configured.upgradeVersionTag
         )
     }
 }

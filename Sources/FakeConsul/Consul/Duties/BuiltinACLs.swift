@@ -4,10 +4,13 @@
 final class BuiltinACLs: LeaderDuty {
     private unowned let leader: any Leader
 
-    init(of leader: any Leader) { self.leader = leader }
+    init(of leader: any Leader) {
+        self.leader = leader
+    }
 
     func begin() {
         guard leader.acl.isEnabled else { return }
+
         leader.store.authorizers.forgetAll()
         if leader.acl.isPrimary {
             leader.log(.info, AgentLog.Line("agent.server", "initializing acls"))
@@ -15,13 +18,17 @@ final class BuiltinACLs: LeaderDuty {
             createInitialToken()
             createAnonymousToken()
         }
+
         leader.propose(.acl(ACLCommand(serverManagementToken: leader.random.uuid())))
     }
 
     private func createPolicies() {
         for builtin in ACLPolicy.builtin {
             let known = leader.store.acl.policy(withID: builtin.id)
-            if known?.rules == builtin.rules { continue }
+            if known?.rules == builtin.rules {
+                continue
+            }
+
             var policy = builtin
             // A user may have renamed it.
             policy.name = known?.name ?? builtin.name
@@ -35,33 +42,50 @@ final class BuiltinACLs: LeaderDuty {
         let secret = leader.configuration.acl.tokens.initialManagement
         let known = leader.store.acl
         guard !secret.isEmpty, known.token(secret: secret) == nil else { return }
+
         let token = ACLToken.management(
-            accessor: known.newTokenID(&leader.random), secret: secret, description: "Initial Management Token",
-            at: leader.clock)
+            accessor: known.newTokenID(&leader.random),
+            secret: secret,
+            description: "Initial Management Token",
+            at: leader.clock
+        )
+
         propose(
             ACLCommand(tokens: [token], resetIndex: known.bootstrapIndex == nil ? 0 : nil),
-            logging: "Bootstrapped ACL token from configuration")
+            logging: "Bootstrapped ACL token from configuration"
+        )
     }
 
     private func createAnonymousToken() {
         guard leader.store.acl.token(secret: ACLToken.anonymousSecret) == nil else { return }
+
         var token = ACLToken()
         token.accessorID = Authorizer.anonymousID
         token.secretID = ACLToken.anonymousSecret
         token.description = "Anonymous Token"
         token.createTime = leader.clock
-        propose(ACLCommand(tokens: [token.hashed]), logging: "Created ACL anonymous token from configuration")
+        propose(
+            ACLCommand(tokens: [token.hashed]),
+            logging: "Created ACL anonymous token from configuration"
+        )
     }
 
     private func propose(_ command: ACLCommand, logging message: String) {
         leader.propose(.acl(command)) { [unowned self] outcome in
-            if case .success(.done) = outcome { leader.log(.info, AgentLog.Line("agent.server", message)) }
+            if case .success(.done) = outcome {
+                leader.log(.info, AgentLog.Line("agent.server", message))
+            }
         }
     }
 }
 
 extension ACLToken {
-    static func management(accessor: String, secret: String, description: String, at now: Instant) -> ACLToken {
+    static func management(
+        accessor: String,
+        secret: String,
+        description: String,
+        at now: Instant
+    ) -> ACLToken {
         var token = ACLToken()
         token.accessorID = accessor
         token.secretID = secret
@@ -73,7 +97,9 @@ extension ACLToken {
 }
 
 extension ACLTables {
-    func newTokenID(_ random: inout SeededRandom) -> String { random.uuid { !isFree(tokenID: $0) } }
+    func newTokenID(_ random: inout SeededRandom) -> String {
+        random.uuid { !isFree(tokenID: $0) }
+    }
 
     func isFree(tokenID id: String) -> Bool {
         tokens[other: .uuid(id)] == nil && tokens[KVKey(id)] == nil && !ACLUUID.isReserved(id)

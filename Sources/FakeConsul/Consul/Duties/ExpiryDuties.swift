@@ -8,20 +8,31 @@ final class SessionExpiry: LeaderDuty {
     private(set) var timers: [String: EventID] = [:]
     private var deadlines: [String: Instant] = [:]
 
-    init(of leader: any Leader) { self.leader = leader }
+    init(of leader: any Leader) {
+        self.leader = leader
+    }
 
     var count: Int { timers.count }
 
     func begin() {
-        for id in timers.keys.sorted() { stop(id) }
-        for session in leader.store.sessions.all { restart(session) }
+        for id in timers.keys.sorted() {
+            stop(id)
+        }
+        for session in leader.store.sessions.all {
+            restart(session)
+        }
     }
 
     func applied(_ command: Command, _ result: CommandResult) {
         switch command {
-        case .session(.set(let session)): if case .id = result { restart(session) }
-        case .session(.delete(let id)): stop(id)
-        default: break
+        case .session(.set(let session)):
+            if case .id = result {
+                restart(session)
+            }
+        case .session(.delete(let id)):
+            stop(id)
+        default:
+            break
         }
     }
 
@@ -33,7 +44,9 @@ final class SessionExpiry: LeaderDuty {
 
     /// Gives the sessions the deadlines that they had before a checkpoint.
     func resume(_ ends: [String: Instant]) {
-        for id in timers.keys.sorted() { ends[id].map { expire(id, after: $0 - leader.now) } }
+        for id in timers.keys.sorted() {
+            ends[id].map { expire(id, after: $0 - leader.now) }
+        }
     }
 
     private func expire(_ id: String, after delay: Duration) {
@@ -44,7 +57,9 @@ final class SessionExpiry: LeaderDuty {
 
     private func stop(_ id: String) {
         deadlines[id] = nil
-        if let timer = timers.removeValue(forKey: id) { leader.cancel(timer) }
+        if let timer = timers.removeValue(forKey: id) {
+            leader.cancel(timer)
+        }
     }
 
     private func expire(_ id: String) {
@@ -55,9 +70,14 @@ final class SessionExpiry: LeaderDuty {
 
     /// A leader that resumes after a freeze fires all overdue timers, even if the first of them ends its leadership.
     func end() {
-        for timer in timers.values { leader.cancel(timer) }
+        for timer in timers.values {
+            leader.cancel(timer)
+        }
+
         let now = leader.now
-        for id in deadlines.filter({ $0.value <= now }).keys.sorted() { expire(id) }
+        for id in deadlines.filter({ $0.value <= now }).keys.sorted() {
+            expire(id)
+        }
     }
 }
 
@@ -71,26 +91,49 @@ final class TokenExpiry: LeaderDuty {
     /// The next removal, and the expiry time for which it is scheduled.
     private var next: (event: EventID, expiry: Instant)?
 
-    init(of leader: any Leader) { self.leader = leader }
+    init(of leader: any Leader) {
+        self.leader = leader
+    }
 
-    func begin() { if leader.acl.isEnabled { scheduleNext() } }
+    func begin() {
+        if leader.acl.isEnabled {
+            scheduleNext()
+        }
+    }
 
     func applied(_ command: Command, _ result: CommandResult) {
-        guard leader.acl.isEnabled, case .acl(let command) = command, let expiry = Self.firstExpiry(of: command.tokens),
+        guard leader.acl.isEnabled,
+            case .acl(let command) = command,
+            let expiry = Self.firstExpiry(of: command.tokens),
             next.map({ expiry < $0.expiry }) ?? true
-        else { return }
+        else {
+            return
+        }
+
         schedule(expiry)
     }
 
-    func end() { if let next { leader.cancel(next.event) } }
-    private static func firstExpiry(of tokens: [ACLToken]) -> Instant? { tokens.compactMap(\.expirationTime).min() }
+    func end() {
+        if let next {
+            leader.cancel(next.event)
+        }
+    }
+
+    private static func firstExpiry(of tokens: [ACLToken]) -> Instant? {
+        tokens.compactMap(\.expirationTime).min()
+    }
 
     private func scheduleNext() {
-        if let expiry = Self.firstExpiry(of: leader.store.acl.tokens.all) { schedule(expiry) }
+        if let expiry = Self.firstExpiry(of: leader.store.acl.tokens.all) {
+            schedule(expiry)
+        }
     }
 
     private func schedule(_ expiry: Instant) {
-        if let next { leader.cancel(next.event) }
+        if let next {
+            leader.cancel(next.event)
+        }
+
         let due = max(expiry, leader.now)
         let elapsed = (due - leader.since).nanoseconds
         let pause = Self.interval - .nanoseconds(elapsed % Self.interval.nanoseconds)
@@ -98,6 +141,7 @@ final class TokenExpiry: LeaderDuty {
             next = nil
             removeExpired()
         }
+
         next = (event, expiry)
     }
 
@@ -106,11 +150,16 @@ final class TokenExpiry: LeaderDuty {
         let expired = leader.store.acl.tokens.all.filter { $0.isExpired(at: time) }
         let batch = expired.filter { leader.acl.isPrimary || $0.isLocal }.prefix(Self.batchSize)
         guard !batch.isEmpty else {
-            if expired.isEmpty { scheduleNext() }
+            if expired.isEmpty {
+                scheduleNext()
+            }
             return
         }
+
         leader.propose(.acl(ACLCommand(deleted: batch.map(\.accessorID)))) { [unowned self] outcome in
-            if case .success = outcome { scheduleNext() }
+            if case .success = outcome {
+                scheduleNext()
+            }
         }
     }
 }
@@ -127,9 +176,13 @@ final class TombstoneRemoval: LeaderDuty {
     private(set) var expiring: [Instant: LogIndex] = [:]
     private var newest: LogIndex = 0
 
-    init(of leader: any Leader) { self.leader = leader }
+    init(of leader: any Leader) {
+        self.leader = leader
+    }
 
-    func begin() { schedule(upTo: leader.commitIndex) }
+    func begin() {
+        schedule(upTo: leader.commitIndex)
+    }
 
     func applied(_ command: Command, _ result: CommandResult) {
         let index = leader.store.kv.tombstonesIndex
@@ -147,12 +200,16 @@ final class TombstoneRemoval: LeaderDuty {
 
     /// Gives the tombstones the deadlines that they had before a checkpoint.
     func resume(_ ends: [Instant: LogIndex]) {
-        for (time, index) in ends.sorted(by: { $0.key < $1.key }) { remove(upTo: index, at: time) }
+        for (time, index) in ends.sorted(by: { $0.key < $1.key }) {
+            remove(upTo: index, at: time)
+        }
     }
 
     private func remove(upTo index: LogIndex, at time: Instant) {
         let isScheduled = expiring.updateValue(index, forKey: time) != nil
-        if !isScheduled { leader.later(time - leader.now) { [unowned self] in expire(at: time) } }
+        if !isScheduled {
+            leader.later(time - leader.now) { [unowned self] in expire(at: time) }
+        }
     }
 
     private func expire(at time: Instant) {

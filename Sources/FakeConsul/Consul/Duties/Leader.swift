@@ -39,7 +39,8 @@ protocol Leader: AnyObject {
     var random: SeededRandom { get set }
 
     /// Schedules work. It is dropped if the leadership ends first.
-    @discardableResult func later(_ delay: Duration, _ work: @escaping () -> Void) -> EventID
+    @discardableResult
+    func later(_ delay: Duration, _ work: @escaping () -> Void) -> EventID
     func cancel(_ event: EventID)
     /// Converts a duration on the leader's own clock to virtual time.
     func duration(of counted: Duration) -> Duration
@@ -78,7 +79,10 @@ protocol Leader: AnyObject {
 }
 
 extension Leader {
-    func propose(_ command: Command) { propose(command) { _ in } }
+    func propose(_ command: Command) {
+        propose(command) { _ in }
+    }
+
     var isInPrimaryDatacenter: Bool { configuration.identity.isInPrimaryDatacenter }
 }
 
@@ -86,7 +90,10 @@ extension Leader {
 protocol PrimaryDatacenter {
     /// Reads the configuration entries. Waits until their index is greater than `index`.
     func readConfigEntries(
-        beyond index: UInt64, _ completed: @escaping Completion<(entries: [ConfigEntry], index: UInt64)>)
+        beyond index: UInt64,
+        _ completed: @escaping Completion<(entries: [ConfigEntry], index: UInt64)>
+    )
+
     /// The policies, roles and tokens of a server that can be reached; nil if there is none.
     var accessControl: PrimaryACLs? { get }
     var newsDelay: Duration { get }

@@ -14,7 +14,9 @@ final class MemberReconciliation: LeaderDuty {
         self.autopilot = autopilot
     }
 
-    func begin() { reconcileAll() }
+    func begin() {
+        reconcileAll()
+    }
 
     /// The catalog has changed, so another full reconciliation is needed.
     func applied(_ command: Command, _ result: CommandResult) {
@@ -26,10 +28,16 @@ final class MemberReconciliation: LeaderDuty {
 
     func memberChanged(_ member: AgentIdentity, to status: Member.Status) {
         reconcile(member, as: status)
-        if member.isServer { autopilot.schedule() }
+        if member.isServer {
+            autopilot.schedule()
+        }
     }
 
-    func end() { if let next { leader.cancel(next) } }
+    func end() {
+        if let next {
+            leader.cancel(next)
+        }
+    }
 
     private func reconcileLater() {
         guard next == nil else { return }
@@ -42,11 +50,15 @@ final class MemberReconciliation: LeaderDuty {
 
     private func reconcileAll() {
         let members = leader.members
-        for member in members { reconcile(member.identity, as: member.status) }
+        for member in members {
+            reconcile(member.identity, as: member.status)
+        }
+
         let known = Set(members.map { $0.identity.nodeName.lowercased() })
         for (_, stored) in leader.store.catalog.nodes where !known.contains(stored.value.name.lowercased()) {
             deregisterReaped(stored.value.name)
         }
+
         leader.measure(.leaderReconcile, since: leader.now)
     }
 
@@ -54,7 +66,9 @@ final class MemberReconciliation: LeaderDuty {
     private func deregisterReaped(_ node: String) {
         guard !node.equalsIgnoringASCIICase(leader.identity.nodeName),
             leader.store.catalog.serfCheck(onNode: node) != nil
-        else { return }
+        else {
+            return
+        }
         leader.propose(.deregister(DeregisterCommand(node: node)))
     }
 
@@ -62,12 +76,22 @@ final class MemberReconciliation: LeaderDuty {
         leader.measure(.leaderReconcileMember, since: leader.now)
         switch status {
         case .alive:
-            if member.isServer, !staysApart(member) { autopilot.add(member) }
+            if member.isServer, !staysApart(member) {
+                autopilot.add(member)
+            }
             propose(.alive(member, in: leader.store), for: member, "member joined, marking health alive")
-        case .failed: propose(.failed(member, in: leader.store), for: member, "member failed, marking health critical")
-        case .left: deregister(member, reason: "left")
-        case .none: deregister(member, reason: "reaped")
-        case .leaving: break
+        case .failed:
+            propose(
+                .failed(member, in: leader.store),
+                for: member,
+                "member failed, marking health critical"
+            )
+        case .left:
+            deregister(member, reason: "left")
+        case .none:
+            deregister(member, reason: "reaped")
+        case .leaving:
+            break
         }
     }
 
@@ -77,6 +101,7 @@ final class MemberReconciliation: LeaderDuty {
             $0.identity.bootstrapsAlone && !$0.identity.nodeName.equalsIgnoringASCIICase(member.nodeName)
         }
         guard member.bootstrapsAlone, let other else { return false }
+
         let message =
             "Two nodes are in bootstrap mode. Only one node should be in bootstrap mode, not adding Raft peer."
         let values: KeyValuePairs = ["node_to_add": member.nodeName, "other": other.identity.nodeName]
@@ -93,11 +118,18 @@ final class MemberReconciliation: LeaderDuty {
 
     /// Removes a member that has left or was reaped. A leader does not remove itself; the next leader does.
     private func deregister(_ member: AgentIdentity, reason: String) {
-        guard member.nodeID != leader.identity.nodeID, !member.nodeName.isSameName(as: leader.identity.nodeName) else {
+        guard member.nodeID != leader.identity.nodeID,
+            !member.nodeName.isSameName(as: leader.identity.nodeName)
+        else {
             return
         }
-        if member.isServer { autopilot.remove(ServerID(member.nodeID)) }
+
+        if member.isServer {
+            autopilot.remove(ServerID(member.nodeID))
+        }
+
         guard leader.store.catalog.node(named: member.nodeName) != nil else { return }
+
         let values: KeyValuePairs = ["member": member.nodeName, "partition": "default", "reason": reason]
         leader.log(.info, AgentLog.Line("agent.server", "deregistering member", values))
         leader.propose(.deregister(DeregisterCommand(node: member.nodeName)))
@@ -108,24 +140,32 @@ extension RegisterCommand {
     /// Returns the command that registers a member as alive, or nil if the catalog already has it as alive.
     fileprivate static func alive(_ member: AgentIdentity, in store: StateStore) -> RegisterCommand? {
         let existing = store.catalog.node(named: member.nodeName)?.value
-        if existing?.address == member.address, serfHealth(of: member, in: store) == .passing,
+        if existing?.address == member.address,
+            serfHealth(of: member, in: store) == .passing,
             !member.isServer
                 || store.catalog.service("consul", onNode: member.nodeName)?.value.service.meta
                     == consulService(of: member).meta
         {
             return nil
         }
+
         var node = Node(member: member)
         node.taggedAddresses = existing?.taggedAddresses
         node.meta = existing?.meta ?? ["consul-version": member.release.description]
         let check = serfCheck(of: member, .passing, "Agent alive and reachable")
-        return RegisterCommand(node: node, service: member.isServer ? consulService(of: member) : nil, checks: [check])
+        return RegisterCommand(
+            node: node,
+            service: member.isServer ? consulService(of: member) : nil,
+            checks: [check]
+        )
     }
 
     /// Returns nil if the catalog already has the member as failed, or does not know the node.
     fileprivate static func failed(_ member: AgentIdentity, in store: StateStore) -> RegisterCommand? {
         guard let existing = store.catalog.node(named: member.nodeName)?.value else { return nil }
-        if existing.address == member.address, serfHealth(of: member, in: store) == .critical { return nil }
+        if existing.address == member.address, serfHealth(of: member, in: store) == .critical {
+            return nil
+        }
         let check = serfCheck(of: member, .critical, "Agent not live or unreachable")
         return RegisterCommand(node: Node(member: member), skipNodeUpdate: true, checks: [check])
     }
@@ -134,7 +174,11 @@ extension RegisterCommand {
         store.catalog.serfCheck(onNode: member.nodeName)?.status
     }
 
-    private static func serfCheck(of member: AgentIdentity, _ status: HealthStatus, _ output: String) -> HealthCheck {
+    private static func serfCheck(
+        of member: AgentIdentity,
+        _ status: HealthStatus,
+        _ output: String
+    ) -> HealthCheck {
         var check = HealthCheck(node: member.nodeName, id: HealthCheck.serfHealthID)
         check.name = "Serf Health Status"
         check.status = status
@@ -147,11 +191,22 @@ extension RegisterCommand {
         service.port = member.serverPort
         service.weights = Weights(passing: 1, warning: 1)
         var meta: StringMap = [
-            "non_voter": "false", "read_replica": "false", "raft_version": "3", "serf_protocol_current": "2",
-            "serf_protocol_min": "1", "serf_protocol_max": "5", "version": member.release.description,
+            "non_voter": "false",
+            "read_replica": "false",
+            "raft_version": "3",
+            "serf_protocol_current": "2",
+            "serf_protocol_min": "1",
+            "serf_protocol_max": "5",
+            "version": member.release.description,
         ]
-        if let port = member.grpcPort { meta["grpc_port"] = String(port) }
-        if let port = member.grpcTLSPort { meta["grpc_tls_port"] = String(port) }
+
+        if let port = member.grpcPort {
+            meta["grpc_port"] = String(port)
+        }
+        if let port = member.grpcTLSPort {
+            meta["grpc_tls_port"] = String(port)
+        }
+
         service.meta = meta
         return service
     }

@@ -13,19 +13,35 @@ final class ACLReplicator: LeaderDuty {
     private var next: EventID?
     private(set) var status = ACLReplicationStatus()
 
-    init(of leader: any Leader) { self.leader = leader }
-
-    private var isNeeded: Bool { leader.acl.isEnabled && !leader.acl.isPrimary }
-    func begin() { if isNeeded { replicate() } }
-
-    func primaryApplied(_ command: Command) {
-        if isNeeded, case .acl = command { replicate(after: leader.primary.newsDelay) }
+    init(of leader: any Leader) {
+        self.leader = leader
     }
 
-    func end() { if let next { leader.cancel(next) } }
+    private var isNeeded: Bool { leader.acl.isEnabled && !leader.acl.isPrimary }
+
+    func begin() {
+        if isNeeded {
+            replicate()
+        }
+    }
+
+    func primaryApplied(_ command: Command) {
+        if isNeeded, case .acl = command {
+            replicate(after: leader.primary.newsDelay)
+        }
+    }
+
+    func end() {
+        if let next {
+            leader.cancel(next)
+        }
+    }
 
     private func replicate(after delay: Duration) {
-        if let next { leader.cancel(next) }
+        if let next {
+            leader.cancel(next)
+        }
+
         next = leader.later(delay) { [unowned self] in
             next = nil
             replicate()
@@ -43,15 +59,23 @@ final class ACLReplicator: LeaderDuty {
                 "failed to retrieve remote ACL policies: \(ConsulError.noPathToDatacenter.message)"
             return replicate(after: Self.retryDelay)
         }
+
         let withTokens = settings.replicatesTokens && !leader.tokens.replication.isEmpty
         for command in leader.store.acl.commands(toMatch: source.tables, withTokens: withTokens) {
             leader.propose(.acl(command))
         }
+
         status.policyIndex = source.tables.policies.index
         status.roleIndex = source.tables.roles.index
-        if settings.replicatesTokens { status.tokenIndex = source.tables.tokens.index }
+
+        if settings.replicatesTokens {
+            status.tokenIndex = source.tables.tokens.index
+        }
+
         status.lastSuccess = leader.clock
-        if source.isBehind { replicate(after: Self.blockingDelay) }
+        if source.isBehind {
+            replicate(after: Self.blockingDelay)
+        }
     }
 }
 
@@ -60,29 +84,52 @@ extension ACLTables {
     func commands(toMatch there: ACLTables, withTokens: Bool) -> [ACLCommand] {
         var commands: [ACLCommand] = []
         let policies = changes(self.policies.all, there.policies.all, by: \.hash)
-        if !policies.new.isEmpty { commands.append(ACLCommand(kind: .policy, policies: policies.new)) }
+        if !policies.new.isEmpty {
+            commands.append(ACLCommand(kind: .policy, policies: policies.new))
+        }
+
         let roles = changes(self.roles.all, there.roles.all, by: \.hash)
-        if !roles.new.isEmpty { commands.append(ACLCommand(kind: .role, roles: roles.new, options: .replication)) }
+        if !roles.new.isEmpty {
+            commands.append(ACLCommand(kind: .role, roles: roles.new, options: .replication))
+        }
+
         if withTokens {
             let tokens = changes(
-                self.tokens.all.filter { !$0.isLocal }, there.tokens.all.filter { !$0.isLocal }, by: \.hash)
-            if !tokens.gone.isEmpty { commands.append(ACLCommand(deleted: tokens.gone.map(\.accessorID))) }
-            if !tokens.new.isEmpty { commands.append(ACLCommand(tokens: tokens.new, options: .replication)) }
+                self.tokens.all.filter { !$0.isLocal },
+                there.tokens.all.filter { !$0.isLocal },
+                by: \.hash
+            )
+
+            if !tokens.gone.isEmpty {
+                commands.append(ACLCommand(deleted: tokens.gone.map(\.accessorID)))
+            }
+            if !tokens.new.isEmpty {
+                commands.append(ACLCommand(tokens: tokens.new, options: .replication))
+            }
         }
-        if !roles.gone.isEmpty { commands.append(ACLCommand(kind: .role, deleted: roles.gone.map(\.id))) }
-        if !policies.gone.isEmpty { commands.append(ACLCommand(kind: .policy, deleted: policies.gone.map(\.id))) }
+
+        if !roles.gone.isEmpty {
+            commands.append(ACLCommand(kind: .role, deleted: roles.gone.map(\.id)))
+        }
+        if !policies.gone.isEmpty {
+            commands.append(ACLCommand(kind: .policy, deleted: policies.gone.map(\.id)))
+        }
+
         return commands
     }
 
-    private func changes<Record: ACLRecord>(_ here: [Record], _ there: [Record], by hash: (Record) -> [UInt8]?) -> (
-        new: [Record], gone: [Record]
-    ) {
+    private func changes<Record: ACLRecord>(
+        _ here: [Record],
+        _ there: [Record],
+        by hash: (Record) -> [UInt8]?
+    ) -> (new: [Record], gone: [Record]) {
         let known = Dictionary(here.map { ($0.otherKey, $0) }, uniquingKeysWith: { $1 })
         let wanted = Set(there.map(\.otherKey))
         let new = there.filter { record in
             guard let old = known[record.otherKey] else { return true }
             return hash(old) != hash(record)
         }
+
         return (new, here.filter { !wanted.contains($0.otherKey) })
     }
 }
@@ -100,10 +147,15 @@ struct ACLReplicationStatus: Sendable, JSONWritable {
 
     func write(to json: inout JSONWriter) {
         json.members([
-            "Enabled": isRunning, "Running": isRunning, "SourceDatacenter": sourceDatacenter,
+            "Enabled": isRunning,
+            "Running": isRunning,
+            "SourceDatacenter": sourceDatacenter,
             "ReplicationType": isRunning ? (includesTokens ? "tokens" : "policies") : "",
-            "ReplicatedIndex": policyIndex, "ReplicatedRoleIndex": roleIndex, "ReplicatedTokenIndex": tokenIndex,
-            "LastSuccess": Self.text(lastSuccess), "LastError": Self.text(lastError),
+            "ReplicatedIndex": policyIndex,
+            "ReplicatedRoleIndex": roleIndex,
+            "ReplicatedTokenIndex": tokenIndex,
+            "LastSuccess": Self.text(lastSuccess),
+            "LastError": Self.text(lastError),
             "LastErrorMessage": lastErrorMessage,
         ])
     }
@@ -123,26 +175,39 @@ final class ConfigReplicator: LeaderDuty {
 
     private unowned let leader: any Leader
 
-    init(of leader: any Leader) { self.leader = leader }
+    init(of leader: any Leader) {
+        self.leader = leader
+    }
 
-    func begin() { if leader.isInPrimaryDatacenter { writeBootstrapEntries() } else { replicate(beyond: 0) } }
+    func begin() {
+        if leader.isInPrimaryDatacenter {
+            writeBootstrapEntries()
+        } else {
+            replicate(beyond: 0)
+        }
+    }
 
     private func writeBootstrapEntries() {
         for document in leader.configuration.configEntries.bootstrap {
             guard let entry = try? ConfigEntry.bootstrap(document, leader.store.release),
                 leader.store.configEntries[entry.kind, entry.name] == nil
-            else { continue }
+            else {
+                continue
+            }
             leader.propose(.configEntry(ConfigEntryCommand(.upsert, entry, isConditional: true)))
         }
     }
 
     private func replicate(beyond index: UInt64) {
         leader.primary.readConfigEntries(beyond: index) { [unowned self] outcome in
-            var (next, delay) = (index, Self.retryDelay)
+            var next = index
+            var delay = Self.retryDelay
             if case .success(let found) = outcome {
                 copy(found.entries, beyond: index)
-                (next, delay) = (max(1, found.index), Self.pause)
+                next = max(1, found.index)
+                delay = Self.pause
             }
+
             leader.later(delay) { [unowned self] in replicate(beyond: next) }
         }
     }
@@ -154,6 +219,7 @@ final class ConfigReplicator: LeaderDuty {
         for entry in known.all where entry.kind != .exportedServices && !remote.contains(entry.key) {
             leader.propose(.configEntry(ConfigEntryCommand(.delete, entry)))
         }
+
         for entry in entries where entry.kind != .exportedServices {
             if let own = known[entry.kind, entry.name],
                 entry.indexes.modify <= index || (own.hash == entry.hash && entry.hash != 0)

@@ -5,15 +5,41 @@ struct API {
     /// The resources of the API, without those of `Mesh`. For a new one, add a file and a line here.
     static var endpoints: [any Endpoint.Type] {
         [
-            ACLAuthMethodEndpoint.self, ACLAuthorizeEndpoint.self, ACLBindingRuleEndpoint.self,
-            ACLBootstrapEndpoint.self, ACLLoginEndpoint.self, ACLPolicyEndpoint.self, ACLRoleEndpoint.self,
-            ACLTemplatedPolicyEndpoint.self, ACLTokenEndpoint.self, AgentTokenEndpoint.self, AgentCheckEndpoint.self,
-            AgentHealthEndpoint.self, AgentMaintenanceEndpoint.self, AgentMembersEndpoint.self,
-            AgentMetricsEndpoint.self, AgentMonitorEndpoint.self, AgentSelfEndpoint.self, AgentServiceEndpoint.self,
-            CatalogEndpoint.self, ConfigEndpoint.self, CoordinateEndpoint.self, DebugEndpoint.self, EventEndpoint.self,
-            HealthEndpoint.self, KVEndpoint.self, OperatorEndpoint.self, OperatorKeyringEndpoint.self,
-            OperatorUsageEndpoint.self, PreparedQueryEndpoint.self, SessionEndpoint.self, SnapshotEndpoint.self,
-            StatusEndpoint.self, TransactionEndpoint.self, UIEndpoint.self, UIMetricsEndpoint.self,
+            ACLAuthMethodEndpoint.self,
+            ACLAuthorizeEndpoint.self,
+            ACLBindingRuleEndpoint.self,
+            ACLBootstrapEndpoint.self,
+            ACLLoginEndpoint.self,
+            ACLPolicyEndpoint.self,
+            ACLRoleEndpoint.self,
+            ACLTemplatedPolicyEndpoint.self,
+            ACLTokenEndpoint.self,
+            AgentTokenEndpoint.self,
+            AgentCheckEndpoint.self,
+            AgentHealthEndpoint.self,
+            AgentMaintenanceEndpoint.self,
+            AgentMembersEndpoint.self,
+            AgentMetricsEndpoint.self,
+            AgentMonitorEndpoint.self,
+            AgentSelfEndpoint.self,
+            AgentServiceEndpoint.self,
+            CatalogEndpoint.self,
+            ConfigEndpoint.self,
+            CoordinateEndpoint.self,
+            DebugEndpoint.self,
+            EventEndpoint.self,
+            HealthEndpoint.self,
+            KVEndpoint.self,
+            OperatorEndpoint.self,
+            OperatorKeyringEndpoint.self,
+            OperatorUsageEndpoint.self,
+            PreparedQueryEndpoint.self,
+            SessionEndpoint.self,
+            SnapshotEndpoint.self,
+            StatusEndpoint.self,
+            TransactionEndpoint.self,
+            UIEndpoint.self,
+            UIMetricsEndpoint.self,
         ]
     }
 
@@ -27,21 +53,28 @@ struct API {
 
     /// Handles a request to an agent. The response is among the cluster's effects, now or later.
     func received(_ request: Request, id: RequestID, at agent: Agent) {
-        if request.path.contains(where: { $0 < 0x20 || $0 >= 0x7f }), !agent.requests.disablesUnprintableFilter,
+        if request.path.contains(where: { $0 < 0x20 || $0 >= 0x7f }),
+            !agent.requests.disablesUnprintableFilter,
             !GoQuote.isPrintable(request.path)
         {
             return cluster.respond(with: Response(status: .badRequest), to: id, from: agent)
         }
+
         // Since Go 1.22, the mux leaves escapes as they are. A redirect then escapes them again.
         let hasEscapes = request.path.count < request.rawPath.utf8.count
         let keepsEscapes = hasEscapes && agent.identity.release.has(.keysAsWritten)
         let path = keepsEscapes ? Array(request.rawPath.utf8) : request.path
         let clean = GoPath.clean(path)
+
         switch router.match(clean, agent.identity.release) {
-        case .redirectToSlash: redirect(request, to: clean + [UInt8(ascii: "/")], id: id, at: agent)
-        case _ where clean != path: redirect(request, to: clean, id: id, at: agent)
-        case .route(let route, let tailStart): run(route, for: request, id: id, at: agent, tailStart: tailStart)
-        case .none: cluster.respond(with: IndexPage.response(for: request, at: agent), to: id, from: agent)
+        case .redirectToSlash:
+            redirect(request, to: clean + [UInt8(ascii: "/")], id: id, at: agent)
+        case _ where clean != path:
+            redirect(request, to: clean, id: id, at: agent)
+        case .route(let route, let tailStart):
+            run(route, for: request, id: id, at: agent, tailStart: tailStart)
+        case .none:
+            cluster.respond(with: IndexPage.response(for: request, at: agent), to: id, from: agent)
         }
     }
 
@@ -49,76 +82,120 @@ struct API {
         path.elementsEqual("/v1/snapshot".utf8) ? SnapshotEndpoint.bodyLimit : agent.requests.bodyLimit
     }
 
-    private func run(_ route: Route, for request: Request, id: RequestID, at agent: Agent, tailStart: Int) {
+    private func run(
+        _ route: Route,
+        for request: Request,
+        id: RequestID,
+        at agent: Agent,
+        tailStart: Int
+    ) {
         let asksPretty = request.query.has("pretty")
         let form = ResponseForm(
             pretty: asksPretty || agent.requests.answersPrettily,
             omitsNewline: !asksPretty && agent.identity.release.has(.noDevNewline),
-            gzip: request.headers[.acceptEncoding].map(AcceptEncoding.acceptsGzip) ?? false)
+            gzip: request.headers[.acceptEncoding].map(AcceptEncoding.acceptsGzip) ?? false
+        )
+
         let caller = Caller(
-            id: id, agent: agent, form: form, path: request.rawPath, query: request.rawQuery,
+            id: id,
+            agent: agent,
+            form: form,
+            path: request.rawPath,
+            query: request.rawQuery,
             client: Caller.Client(
-                method: request.method, address: request.remoteAddress,
-                contentType: request.method == .delete ? request.headers[.contentType] : nil), startedAt: cluster.now,
-            metric: route.metric(request.method))
-        if let refusal = gate(route, request, at: agent) { return cluster.submit(.reply(refusal), from: caller) }
+                method: request.method,
+                address: request.remoteAddress,
+                contentType: request.method == .delete ? request.headers[.contentType] : nil
+            ),
+            startedAt: cluster.now,
+            metric: route.metric(request.method)
+        )
+
+        if let refusal = gate(route, request, at: agent) {
+            return cluster.submit(.reply(refusal), from: caller)
+        }
+
         guard let handle = route.handler(of: request.method) else {
             let refusal = Reply.methodNotAllowed(request.method, allowed: allowedMethods(of: route))
             return cluster.submit(.reply(refusal), from: caller)
         }
+
         let call = Call(request: request, agent: agent, tail: Array(request.path[tailStart...]))
         if let name = route.catalogCall {
             agent.metrics.count(.clientAPI, [name, agent.identity.nodeName], at: cluster.now)
         }
+
         do {
             try refuseLargeBody(call, of: route)
             let operation = try handle(call)
             caller.catalogCall = route.catalogCall
             cluster.submit(operation, from: caller)
-        } catch { cluster.respond(with: error, to: caller) }
+        } catch {
+            cluster.respond(with: error, to: caller)
+        }
     }
 
     // MARK: Before the handler
 
     /// Returns the reply to a request that must not reach a handler, or nil. The checks are in Consul's order.
     private func gate(_ route: Route, _ request: Request, at agent: Agent) -> Reply? {
-        if route.isProfilerRoute { return nil }
-        if request.query.isMalformed {
-            return Reply(.internalServerError, body: agent.identity.release.has(.typeWithoutBody) ? .text("") : .none)
+        if route.isProfilerRoute {
+            return nil
         }
+
+        if request.query.isMalformed {
+            return Reply(
+                .internalServerError,
+                body: agent.identity.release.has(.typeWithoutBody) ? .text("") : .none
+            )
+        }
+
         if agent.requests.blocks(request.path) {
             return Reply(.forbidden, body: .text("Endpoint is blocked by agent configuration"))
         }
+
         if request.method == .options && !route.handlers.isEmpty {
             var reply = Reply.empty
             reply.headers.add(.allow, allowedMethods(of: route).joined(separator: ","))
             return reply
         }
+
         let writes = request.method != .get && request.method != .head
         if writes, !agent.requests.allowsWrites(from: request.remoteAddress) {
             return Reply(.forbidden, body: .text("Access is restricted"))
         }
+
         return nil
     }
 
     /// The agent's endpoints that the first limit was for.
     private static let limitedPatterns = [
-        "/v1/agent/check/register", "/v1/agent/check/update/", "/v1/agent/service/register",
+        "/v1/agent/check/register",
+        "/v1/agent/check/update/",
+        "/v1/agent/service/register",
         "/v1/agent/connect/authorize",
     ]
+
     private static let exemptPatterns = ["/v1/kv/", "/v1/txn", "/v1/snapshot"]
 
     private func refuseLargeBody(_ call: Call, of route: Route) throws(ConsulError) {
         let size = max(call.request.contentLength, call.request.body.count)
         guard size > 0, call.release.has(.agentBodyLimit) else { return }
+
         let isLimited =
             call.release.has(.bodyLimit)
-            ? !Self.exemptPatterns.contains(route.pattern) : Self.limitedPatterns.contains(route.pattern)
+            ? !Self.exemptPatterns.contains(route.pattern)
+            : Self.limitedPatterns.contains(route.pattern)
+
         let limit = call.agent.configuration.limits.httpMaxRequestBodySize
-        if isLimited && size > limit { throw .bodyTooLarge(limit: limit) }
+        if isLimited && size > limit {
+            throw .bodyTooLarge(limit: limit)
+        }
     }
 
-    private func allowedMethods(of route: Route) -> [String] { ["OPTIONS"] + route.handlers.map(\.method.name) }
+    private func allowedMethods(of route: Route) -> [String] {
+        ["OPTIONS"] + route.handlers.map(\.method.name)
+    }
 
     // MARK: Outside the API
 
@@ -133,6 +210,10 @@ extension Redirect {
     /// Returns the redirect of Go's `ServeMux`, which is temporary since Go 1.26.
     static func ofMux(to path: String, for request: Request, at agent: Agent) -> Response {
         let location = request.rawQuery.isEmpty ? path : path + "?" + request.rawQuery
-        return response(to: location, for: request.method, isTemporary: agent.identity.release.has(.temporaryRedirects))
+        return response(
+            to: location,
+            for: request.method,
+            isTemporary: agent.identity.release.has(.temporaryRedirects)
+        )
     }
 }

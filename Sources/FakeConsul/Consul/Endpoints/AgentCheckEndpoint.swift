@@ -3,11 +3,13 @@
 /// An agent's checks (`consul agent/agent_endpoint.go`).
 enum AgentCheckEndpoint: Endpoint {
     static let routes = [
-        Route("/v1/agent/checks", (.get, checks)), Route("/v1/agent/check/register", (.put, register)),
+        Route("/v1/agent/checks", (.get, checks)),
+        Route("/v1/agent/check/register", (.put, register)),
         Route("/v1/agent/check/deregister/", (.put, deregister)),
         Route("/v1/agent/check/pass/", (.put, setting(.passing))),
         Route("/v1/agent/check/warn/", (.put, setting(.warning))),
-        Route("/v1/agent/check/fail/", (.put, setting(.critical))), Route("/v1/agent/check/update/", (.put, update)),
+        Route("/v1/agent/check/fail/", (.put, setting(.critical))),
+        Route("/v1/agent/check/update/", (.put, update)),
     ]
 
     /// Lists the checks. Consul binds the filter to the first check, so without checks any selector is accepted.
@@ -18,9 +20,14 @@ enum AgentCheckEndpoint: Endpoint {
             let checks = view.agent.local.state.allChecks
             let expression = try attempt(FilterExpression.unbound(filter))
             let compiled = checks.isEmpty ? nil : try attempt(expression?.bound(to: HealthCheck.filterSchema))
-            let seen = Visible(checks, view.agent.identity.release, filtered: { compiled.applied(to: $0) }) { all in
+            let seen = Visible(
+                checks,
+                view.agent.identity.release,
+                filtered: { compiled.applied(to: $0) }
+            ) { all in
                 Visible(view.agent.local.state.visible(all, to: authorizer), of: all)
             }
+
             return .json { $0.object(of: seen.elements, named: \.id) }.filtered(!view.token.isEmpty && seen.hidesSome)
         }
     }
@@ -29,21 +36,31 @@ enum AgentCheckEndpoint: Endpoint {
         try call.refuseNamespaces()
         let definition = try call.decode(CheckDefinition.shape, orRefuse: Call.undecodable) { CheckDefinition(&$0) }
         let type = definition.type
-        if type.name.isEmpty { throw .badRequest("Missing check name") }
-        if !type.status.isEmpty && !HealthStatus(type.status).isValid { throw .badRequest("Bad check status") }
+        if type.name.isEmpty {
+            throw .badRequest("Missing check name")
+        }
+        if !type.status.isEmpty && !HealthStatus(type.status).isValid {
+            throw .badRequest("Bad check status")
+        }
+
         let token = call.token
         let validate = { () throws(ConsulError) in
-            if let refusal = type.refusal { throw .badRequest("Invalid check: \(refusal)") }
+            if let refusal = type.refusal {
+                throw .badRequest("Invalid check: \(refusal)")
+            }
         }
+
         return .changingLocal(as: token, validating: validate) { (view, authorizer) throws(ConsulError) in
             var check = definition.healthCheck(onNode: view.agent.identity.nodeName)
             check.type = type.probe.type
+
             if !check.serviceID.isEmpty {
                 guard let service = view.agent.local.state.service(check.serviceID) else {
                     throw .notFound("ServiceID \(GoQuote.quote(check.serviceID)) does not exist")
                 }
                 check.serviceName = service.name
             }
+
             try view.agent.local.state.vet(registering: check, by: authorizer)
             try view.changeLocal { (local) throws(ConsulError) in
                 try local.add(CheckRegistration(check: check, type: type, token: token), at: view.now)
@@ -64,7 +81,10 @@ enum AgentCheckEndpoint: Endpoint {
         let update = try call.decode(.plain("agent.checkUpdate"), orRefuse: Call.undecodable) { object in
             (status: object.string("Status"), output: object.string("Output"))
         }
-        guard HealthStatus(update.status).isValid else { throw .badRequest("Invalid check status: '\(update.status)'") }
+        guard HealthStatus(update.status).isValid else {
+            throw .badRequest("Invalid check status: '\(update.status)'")
+        }
+
         return try set(HealthStatus(update.status), update.output, call)
     }
 
@@ -72,7 +92,11 @@ enum AgentCheckEndpoint: Endpoint {
         { (call) throws(ConsulError) in try set(status, call.query["note"] ?? "", call) }
     }
 
-    private static func set(_ status: HealthStatus, _ output: String, _ call: Call) throws(ConsulError) -> Operation {
+    private static func set(
+        _ status: HealthStatus,
+        _ output: String,
+        _ call: Call
+    ) throws(ConsulError) -> Operation {
         try call.refuseNamespaces()
         let id = call.tailText
         return .changingLocal(as: call.token) { (view, authorizer) throws(ConsulError) in
@@ -87,12 +111,16 @@ enum AgentCheckEndpoint: Endpoint {
 /// The health of an agent's services, as the agent itself sees it. The status code shows it to load balancers.
 enum AgentHealthEndpoint: Endpoint {
     static let routes = [
-        Route("/v1/agent/health/service/id/", (.get, byID)), Route("/v1/agent/health/service/name/", (.get, byName)),
+        Route("/v1/agent/health/service/id/", (.get, byID)),
+        Route("/v1/agent/health/service/name/", (.get, byName)),
     ]
 
     @Sendable static func byID(_ call: Call) throws(ConsulError) -> Operation {
         let id = call.tailText
-        if id.isEmpty { throw .internal("Missing serviceID") }
+        if id.isEmpty {
+            throw .internal("Missing serviceID")
+        }
+
         try call.refuseNamespaces()
         let isText = wantsText(call)
         return .local(as: call.token) { (view, authorizer) throws(ConsulError) in
@@ -101,6 +129,7 @@ enum AgentHealthEndpoint: Endpoint {
                 let none = AgentHealthView(status: .critical, service: nil, checks: [])
                 return reply(.notFound, "ServiceId \(id) not found", isText) { none.write(to: &$0) }
             }
+
             try authorizer.require(.read, .service(service.name))
             let health = health(of: service, at: agent)
             return reply(code(of: health.status), health.status.name, isText) { health.write(to: &$0) }
@@ -110,18 +139,25 @@ enum AgentHealthEndpoint: Endpoint {
     /// Returns the health of all instances. The worst one determines the status code.
     @Sendable static func byName(_ call: Call) throws(ConsulError) -> Operation {
         let name = call.tailText
-        if name.isEmpty { throw .internal("Missing service Name") }
+        if name.isEmpty {
+            throw .internal("Missing service Name")
+        }
+
         try call.refuseNamespaces()
         let isText = wantsText(call)
         return .local(as: call.token, requiring: Need(.read, .service(name))) { view, _ in
             let agent = view.agent
-            let found = agent.local.state.allServices.filter { $0.name.hasSameBytes(as: name) }.map {
-                health(of: $0, at: agent)
-            }
+            let found = agent.local.state.allServices
+                .filter { $0.name.hasSameBytes(as: name) }
+                .map { health(of: $0, at: agent) }
             let worst = found.map(\.status).max { code(of: $0).code < code(of: $1).code }
             let status = worst.map { code(of: $0) } ?? .notFound
             return reply(status, worst?.name ?? "ServiceName \(name) Not Found", isText) { json in
-                json.array { json in for health in found { health.write(to: &json) } }
+                json.array { json in
+                    for health in found {
+                        health.write(to: &json)
+                    }
+                }
             }
         }
     }
@@ -132,7 +168,9 @@ enum AgentHealthEndpoint: Endpoint {
         }
         return AgentHealthView(
             status: AgentHealthView.aggregated(checks),
-            service: AgentServiceView(service: service, datacenter: agent.identity.datacenter), checks: checks)
+            service: AgentServiceView(service: service, datacenter: agent.identity.datacenter),
+            checks: checks
+        )
     }
 
     private static func code(of status: HealthStatus) -> HTTPStatus {
@@ -144,10 +182,20 @@ enum AgentHealthEndpoint: Endpoint {
     }
 
     private static func reply(
-        _ status: HTTPStatus, _ reason: String, _ isText: Bool, _ write: @escaping (inout JSONWriter) -> Void
+        _ status: HTTPStatus,
+        _ reason: String,
+        _ isText: Bool,
+        _ write: @escaping (inout JSONWriter) -> Void
     ) -> Reply {
-        var reply = Reply(status, body: isText ? .bytes(Array(reason.utf8), contentType: "text/plain") : .json(write))
-        if !reason.isEmpty { reply.headers.add(.consulReason, reason) }
+        var reply = Reply(
+            status,
+            body: isText ? .bytes(Array(reason.utf8), contentType: "text/plain") : .json(write)
+        )
+
+        if !reason.isEmpty {
+            reply.headers.add(.consulReason, reason)
+        }
+
         return reply
     }
 }

@@ -3,14 +3,19 @@
 /// The gossip pools, as an agent sees them, and changes to their members.
 enum AgentMembersEndpoint: Endpoint {
     static let routes = [
-        Route("/v1/agent/members", (.get, members)), Route("/v1/agent/join/", (.put, join)),
-        Route("/v1/agent/leave", (.put, leave)), Route("/v1/agent/force-leave/", (.put, forceLeave)),
+        Route("/v1/agent/members", (.get, members)),
+        Route("/v1/agent/join/", (.put, join)),
+        Route("/v1/agent/leave", (.put, leave)),
+        Route("/v1/agent/force-leave/", (.put, forceLeave)),
     ]
 
     @Sendable static func members(_ call: Call) throws(ConsulError) -> Operation {
         let wan = !(call.query["wan"] ?? "").isEmpty
         let segment = call.query["segment"] ?? ""
-        if wan && !segment.isEmpty && segment != "_all" { throw .badRequest("Cannot provide a segment with wan=true") }
+        if wan && !segment.isEmpty && segment != "_all" {
+            throw .badRequest("Cannot provide a segment with wan=true")
+        }
+
         try call.refusePartitions()
         let filter = call.query["filter"] ?? ""
         return .agent(as: call.token) { (view) throws(ConsulError) in
@@ -18,7 +23,11 @@ enum AgentMembersEndpoint: Endpoint {
             let found = wan ? view.cluster.wanMembers(seenBy: view.agent) : view.cluster.members(seenBy: view.agent)
             let authorizer = try view.authorizer()
             guard let found else { return .json { $0.null() } }
-            if !wan && !segment.isEmpty && segment != "_all" { throw .internal(AgentConfiguration.segmentsRefusal) }
+
+            if !wan && !segment.isEmpty && segment != "_all" {
+                throw .internal(AgentConfiguration.segmentsRefusal)
+            }
+
             let compiled = try CompiledFilter.checked(filter, for: Member.filterSchema)
             return .json(view.visible(found, to: authorizer) { $0.filter { compiled.matches($0) } })
         }
@@ -30,7 +39,11 @@ enum AgentMembersEndpoint: Endpoint {
         return .work(as: call.token) { (view, done) throws(ConsulError) in
             _ = try view.authorizer(with: .agent(.write, of: call))
             try call.refusePartitions()
-            if wan && view.agent.server == nil { throw .internal("Must be a server to join WAN cluster") }
+
+            if wan && view.agent.server == nil {
+                throw .internal("Must be a server to join WAN cluster")
+            }
+
             view.cluster.join(view.agent, at: address, wan: wan) { failure in
                 done(failure.map { .failure($0) } ?? .success(.empty))
             }
@@ -41,7 +54,8 @@ enum AgentMembersEndpoint: Endpoint {
     @Sendable static func leave(_ call: Call) -> Operation {
         .work(as: call.token) { (view, done) throws(ConsulError) in
             _ = try view.authorizer(with: .agent(.write, of: call))
-            let (cluster, agent) = (view.cluster, view.agent)
+            let cluster = view.cluster
+            let agent = view.agent
             cluster.leave(agent) {
                 done(.success(.empty))
                 if cluster.agents.count == 1 || cluster.requests.meetsProcesses {
@@ -58,18 +72,25 @@ enum AgentMembersEndpoint: Endpoint {
         return .work(as: call.token) { (view, done) throws(ConsulError) in
             _ = try view.authorizer(with: Need(.write, .operator))
             try call.refusePartitions()
-            let (agent, cluster) = (view.agent, view.cluster)
+            let agent = view.agent
+            let cluster = view.cluster
+
             if wan && agent.server == nil {
                 throw .internal("Must be a server to force-leave a node from the WAN cluster")
             }
+
             let targets = cluster.forceLeaveTargets(named: name, seenBy: agent, onlyWAN: wan)
             guard !targets.isEmpty else {
                 // For the WAN pool, Consul's message lacks the name.
                 throw .internal("agent: No node found with name '\(wan ? "" : name)'")
             }
+
             // Consul accepts a name in any case, but Serf removes only the member with exactly that name.
             let exact = targets.first(where: \.isExact)
-            if let exact { cluster.forceLeave(exact.member, by: agent, prune: prune, onlyWAN: exact.isInWAN) }
+            if let exact {
+                cluster.forceLeave(exact.member, by: agent, prune: prune, onlyWAN: exact.isInWAN)
+            }
+
             guard (exact ?? targets[0]).member !== agent else { return done(.success(.empty)) }
             cluster.resumeRequest(after: cluster.forceLeaveTime, at: agent) { done(.success(.empty)) }
         }

@@ -2,7 +2,8 @@
 
 enum AgentMetricsEndpoint: Endpoint {
     static let routes = [
-        Route("/v1/agent/metrics", (.get, metrics)), Route("/v1/agent/metrics/stream", (.get, stream)),
+        Route("/v1/agent/metrics", (.get, metrics)),
+        Route("/v1/agent/metrics/stream", (.get, stream)),
     ]
 
     @Sendable static func metrics(_ call: Call) -> Operation {
@@ -11,14 +12,24 @@ enum AgentMetricsEndpoint: Endpoint {
         return .agent(as: call.token) { (view) throws(ConsulError) in
             _ = try view.authorizer(with: .agent(.read, of: call))
             view.cluster.follow(view.agent)
+
             if !wantsPrometheus {
                 let summary = view.cluster.metricsSummary(of: view.agent)
-                if summary.hasNaN { throw ConsulError.internal("json: unsupported value: NaN") }
+                if summary.hasNaN {
+                    throw ConsulError.internal("json: unsupported value: NaN")
+                }
                 return .json(summary)
             }
+
             guard let text = view.cluster.prometheusText(of: view.agent) else { return Self.isDisabled }
+
             let escaping = view.agent.identity.release.has(.escapedMetrics) ? "; escaping=values" : ""
-            return Reply(body: .bytes(Array(text.utf8), contentType: MetricsPrometheus.contentType + escaping))
+            return Reply(
+                body: .bytes(
+                    Array(text.utf8),
+                    contentType: MetricsPrometheus.contentType + escaping
+                )
+            )
         }
     }
 
@@ -29,7 +40,10 @@ enum AgentMetricsEndpoint: Endpoint {
             view.cluster.follow(view.agent)
             return .metrics { [unowned cluster = view.cluster, unowned agent = view.agent] in
                 let summary = cluster.metricsSummary(of: agent)
-                if summary.hasNaN { return nil }
+                if summary.hasNaN {
+                    return nil
+                }
+
                 var json = JSONWriter(pretty: true)
                 summary.write(to: &json)
                 json.newline()
@@ -41,7 +55,10 @@ enum AgentMetricsEndpoint: Endpoint {
     /// Consul means to answer with status 415. Because there is no body, it sends 200, with the reason in a header.
     private static var isDisabled: Reply {
         var reply = Reply.empty
-        reply.headers.add(.consulReason, "Prometheus is not enabled since its retention time is not positive")
+        reply.headers.add(
+            .consulReason,
+            "Prometheus is not enabled since its retention time is not positive"
+        )
         return reply
     }
 
@@ -50,7 +67,9 @@ enum AgentMetricsEndpoint: Endpoint {
         accept.split(separator: ",").contains { type in
             let parts = type.split(separator: ";", omittingEmptySubsequences: false)
             let name = parts[0].trimmingASCIISpaces().lowercased()
-            if name == "application/openmetrics-text" { return true }
+            if name == "application/openmetrics-text" {
+                return true
+            }
             return name == "text/plain" && parts.count > 1 && parts[1].trimmingASCIISpaces() == "version=0.4.0"
         }
     }
@@ -67,6 +86,7 @@ enum AgentMonitorEndpoint: Endpoint {
             guard let level = LogLevel(name: name.isEmpty ? "INFO" : name) else {
                 throw .badRequest("Unknown log level: \(name)")
             }
+
             return .log(level, isJSON: call.query.has("logjson"))
         }
     }

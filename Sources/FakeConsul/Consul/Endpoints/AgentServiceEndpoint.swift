@@ -3,7 +3,8 @@
 /// An agent's services (`consul agent/agent_endpoint.go`).
 enum AgentServiceEndpoint: Endpoint {
     static let routes = [
-        Route("/v1/agent/services", (.get, services)), Route("/v1/agent/service/", (.get, service)),
+        Route("/v1/agent/services", (.get, services)),
+        Route("/v1/agent/service/", (.get, service)),
         Route("/v1/agent/service/register", (.put, register)),
         Route("/v1/agent/service/deregister/", (.put, deregister)),
         Route("/v1/agent/service/maintenance/", (.put, maintenance)),
@@ -19,8 +20,15 @@ enum AgentServiceEndpoint: Endpoint {
             }
             let compiled = try CompiledFilter.checked(filter, for: AgentServiceView.filterSchema)
             let seen = view.visible(services, to: authorizer) { $0.filter { compiled.matches($0) } }
-            var reply = Reply.json { $0.object(of: seen.elements, named: \.service.id) }.filtered(seen.hidesSome)
-            if !view.agent.requests.acl.isEnabled { reply.version = view.agent.local.state.servicesVersion }
+            var reply =
+                Reply
+                .json { $0.object(of: seen.elements, named: \.service.id) }
+                .filtered(seen.hidesSome)
+
+            if !view.agent.requests.acl.isEnabled {
+                reply.version = view.agent.local.state.servicesVersion
+            }
+
             return reply
         }
     }
@@ -35,13 +43,20 @@ enum AgentServiceEndpoint: Endpoint {
         return .agent(as: call.token, maxWait: blockingWait) { (view) throws(ConsulError) in
             let authorizer = try view.authorizer()
             view.watch.insert(.local(agent: view.agent.number, service: id))
-            guard let service = view.agent.local.state.service(id) else { throw .notFound("unknown service ID: \(id)") }
+            guard let service = view.agent.local.state.service(id) else {
+                throw .notFound("unknown service ID: \(id)")
+            }
+
             try authorizer.require(.read, .service(service.name))
             let identity = view.agent.identity
             let answer = AgentServiceView(service: service, datacenter: identity.datacenter).hashed(identity.release)
             var reply = Reply.json(answer)
             reply.headers.add(.consulContentHash, answer.contentHash)
-            if answer.contentHash == hash { reply.finding = .unchanged }
+
+            if answer.contentHash == hash {
+                reply.finding = .unchanged
+            }
+
             return reply
         }
     }
@@ -57,13 +72,19 @@ enum AgentServiceEndpoint: Endpoint {
 
     @Sendable static func maintenance(_ call: Call) throws(ConsulError) -> Operation {
         let id = call.tailText
-        if id.isEmpty { throw .badRequest("Missing service ID") }
+        if id.isEmpty {
+            throw .badRequest("Missing service ID")
+        }
+
         let enable = try call.enableFlag()
         try call.refuseNamespaces()
-        let (reason, token) = (call.query["reason"] ?? "", call.token)
+        let reason = call.query["reason"] ?? ""
+        let token = call.token
         return .changingLocal(as: token) { (view, authorizer) throws(ConsulError) in
             try view.agent.local.state.vet(updatingService: id, by: authorizer)
-            view.changeLocal { $0.setMaintenance(enable, ofService: id, reason: reason, token: token, at: view.now) }
+            view.changeLocal {
+                $0.setMaintenance(enable, ofService: id, reason: reason, token: token, at: view.now)
+            }
         }
     }
 
@@ -75,7 +96,8 @@ enum AgentServiceEndpoint: Endpoint {
         var main = ServiceRegistration(service: service, checks: definition.checks, token: call.token)
         main.service.connect.sidecarService = nil
         main.replacesExistingChecks = replaces
-        let (token, release) = (call.token, call.release)
+        let token = call.token
+        let release = call.release
         let validating = { () throws(ConsulError) in try validate(definition, service, release) }
         return .changingLocal(as: token, validating: validating) { (view, authorizer) throws(ConsulError) in
             let state = view.agent.local.state
@@ -85,62 +107,102 @@ enum AgentServiceEndpoint: Endpoint {
                 try state.vet(registering: sidecar.service, by: view.authorizer(for: sidecar.token))
                 registrations.append(registration(of: sidecar, replacing: replaces))
             }
+
             let configured = registrations.map { registration in
                 var registration = registration
                 registration.centralConfig = view.cluster.centralConfig(for: registration.service, at: view.agent)
                 return registration
             }
+
             try view.cluster.withLocal(of: view.agent) { (local) throws(ConsulError) in
-                for registration in configured { try local.add(registration, at: view.now) }
+                for registration in configured {
+                    try local.add(registration, at: view.now)
+                }
             }
         }
     }
 
     private static func decode(_ call: Call) throws(ConsulError) -> ServiceDefinition {
         let definition = try call.decode(ServiceDefinition.shape, orRefuse: Call.undecodable) { ServiceDefinition(&$0) }
-        if definition.service.name.isEmpty { throw .badRequest("Missing service name") }
+        if definition.service.name.isEmpty {
+            throw .badRequest("Missing service name")
+        }
+
         let address = definition.service.address
         try refuse(
-            if: address == "[::]" || IPAddress(address)?.isUnspecified ?? false, .badRequest("Invalid service address"))
+            if: address == "[::]" || IPAddress(address)?.isUnspecified ?? false,
+            .badRequest("Invalid service address")
+        )
+
         return definition
     }
 
-    private static func validate(_ definition: ServiceDefinition, _ service: NodeService, _ release: ConsulRelease)
-        throws(ConsulError)
-    {
-        if let refusal = service.weights?.refusal { throw .badRequest("Invalid Weights: \(refusal)") }
+    private static func validate(
+        _ definition: ServiceDefinition,
+        _ service: NodeService,
+        _ release: ConsulRelease
+    ) throws(ConsulError) {
+        if let refusal = service.weights?.refusal {
+            throw .badRequest("Invalid Weights: \(refusal)")
+        }
         if let refusal = Metadata.refusal(ofService: service.meta, kind: service.kind) {
             throw .badRequest("Invalid Service Meta: \(refusal)")
         }
+
         let refusals = service.refusals(release)
-        if !refusals.isEmpty { throw .badRequest("Validation failed: \(GoMultiError.text(refusals))") }
+        if !refusals.isEmpty {
+            throw .badRequest("Validation failed: \(GoMultiError.text(refusals))")
+        }
         if release.has(.meshPorts), let refusal = service.meshPortsRefusal(isSidecar: false) {
             throw .badRequest("Validation failed: \(refusal)")
         }
-        if let refusal = definition.checksRefusal { throw .badRequest("Invalid check: \(refusal)") }
+        if let refusal = definition.checksRefusal {
+            throw .badRequest("Invalid check: \(refusal)")
+        }
+
         try validateStatuses(definition)
         guard let sidecar = definition.sidecar.first else { return }
-        if service.hasNamedPorts { throw .badRequest("MultiPort cannot be used with Consul Connect.") }
-        if let refusal = sidecar.checksRefusal { throw .badRequest("Invalid check in sidecar_service: \(refusal)") }
+
+        if service.hasNamedPorts {
+            throw .badRequest("MultiPort cannot be used with Consul Connect.")
+        }
+        if let refusal = sidecar.checksRefusal {
+            throw .badRequest("Invalid check in sidecar_service: \(refusal)")
+        }
+
         try validateStatuses(sidecar)
     }
 
     private static func validateStatuses(_ definition: ServiceDefinition) throws(ConsulError) {
         try refuse(
-            if: !definition.hasValidStatuses, .badRequest("Status for checks must 'passing', 'warning', 'critical'"))
+            if: !definition.hasValidStatuses,
+            .badRequest("Status for checks must 'passing', 'warning', 'critical'")
+        )
     }
 
-    private static func sidecar(of definition: ServiceDefinition, token: String, _ release: ConsulRelease)
-        throws(ConsulError) -> ServiceDefinition?
-    {
+    private static func sidecar(
+        of definition: ServiceDefinition,
+        token: String,
+        _ release: ConsulRelease
+    ) throws(ConsulError) -> ServiceDefinition? {
         guard let sidecar = try definition.sidecarRegistration(token: token, release) else { return nil }
         let refusals = sidecar.service.refusalsForAgent(release)
-        if !refusals.isEmpty { throw .badRequest("Failed Validation: \(GoMultiError.text(refusals))") }
+        if !refusals.isEmpty {
+            throw .badRequest("Failed Validation: \(GoMultiError.text(refusals))")
+        }
         return sidecar
     }
 
-    private static func registration(of sidecar: ServiceDefinition, replacing: Bool) -> ServiceRegistration {
-        var registration = ServiceRegistration(service: sidecar.service, checks: sidecar.checks, token: sidecar.token)
+    private static func registration(
+        of sidecar: ServiceDefinition,
+        replacing: Bool
+    ) -> ServiceRegistration {
+        var registration = ServiceRegistration(
+            service: sidecar.service,
+            checks: sidecar.checks,
+            token: sidecar.token
+        )
+
         registration.isSidecar = true
         registration.replacesExistingChecks = replacing
         return registration
@@ -156,6 +218,8 @@ extension CompiledFilter {
 extension Call {
     func enableFlag() throws(ConsulError) -> Bool {
         guard let text = query["enable"] else { throw .badRequest("Missing value for enable") }
-        return try attempt(GoNumber.bool(text)) { _ in .badRequest("Invalid value for enable: \(GoQuote.quote(text))") }
+        return try attempt(GoNumber.bool(text)) { _ in
+            .badRequest("Invalid value for enable: \(GoQuote.quote(text))")
+        }
     }
 }

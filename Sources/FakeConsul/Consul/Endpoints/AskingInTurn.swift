@@ -14,16 +14,26 @@ extension Array {
                 var isAnswered = false
                 var isWaiting = false
                 ask(element) { isLast in
-                    if isLast { return finish() }
+                    if isLast {
+                        return finish()
+                    }
+
                     isAnswered = true
-                    if isWaiting { proceed(others) }
+                    if isWaiting {
+                        proceed(others)
+                    }
                 }
+
                 // If the answer came at once, the loop continues. This avoids a recursive call.
                 isWaiting = true
-                if !isAnswered { return }
+                if !isAnswered {
+                    return
+                }
             }
+
             finish()
         }
+
         proceed(self[...])
     }
 }

@@ -18,6 +18,7 @@ extension Call {
             try parseCacheControl(into: &options)
             try parseWait(into: &options)
         }
+
         return (options, refusal)
     }
 
@@ -30,7 +31,11 @@ extension Call {
     }
 
     private func refusal(_ parse: () throws(ConsulError) -> Void) -> String {
-        do { try parse() } catch { return error.message }
+        do {
+            try parse()
+        } catch {
+            return error.message
+        }
         return ""
     }
 
@@ -51,6 +56,7 @@ extension Call {
         var stale = query.has("stale")
         let consistent = query.has("consistent")
         options.useCache = query.has("cached") && agent.requests.usesCache
+
         if let text = nonEmpty(query["max_stale"]) {
             guard let duration = try? GoDuration.parse(text) else {
                 throw .badRequest("Invalid max_stale value \(GoQuote.quote(text))")
@@ -58,34 +64,52 @@ extension Call {
             options.maxStale = duration
             stale = stale || duration > .zero
         }
+
         if !stale && !consistent && !options.useCache && !query.has("leader") {
             stale = applyDiscoveryDefault(to: &options)
         }
-        if stale && consistent { throw .staleAndConsistent }
-        if options.useCache && consistent { throw .cachedAndConsistent }
+        if stale && consistent {
+            throw .staleAndConsistent
+        }
+        if options.useCache && consistent {
+            throw .cachedAndConsistent
+        }
+
         options.consistency = stale ? .stale : consistent ? .consistent : .default
     }
 
     /// Applies `discovery_max_stale`: without a consistency mode, reads of the catalog and of health are stale.
     private func applyDiscoveryDefault(to options: inout QueryOptions) -> Bool {
         let limit = agent.requests.discoveryMaxStale
-        guard limit > .zero, request.rawPath.hasPrefix("/v1/catalog") || request.rawPath.hasPrefix("/v1/health") else {
+        guard limit > .zero,
+            request.rawPath.hasPrefix("/v1/catalog") || request.rawPath.hasPrefix("/v1/health")
+        else {
             return false
         }
+
         options.maxStale = limit
         return true
     }
 
     private func parseCacheControl(into options: inout QueryOptions) throws(ConsulError) {
         guard let header = request.headers[.cacheControl] else { return }
+
         for part in header.lowercased().split(separator: ",") {
             let directive = part.trimmingASCIISpaces()
-            if directive == "must-revalidate" { options.mustRevalidate = true }
+            if directive == "must-revalidate" {
+                options.mustRevalidate = true
+            }
+
             if let age = try seconds(of: directive, named: "max-age=") {
                 options.maxAge = age
-                if age == .zero { options.mustRevalidate = true }
+                if age == .zero {
+                    options.mustRevalidate = true
+                }
             }
-            if let age = try seconds(of: directive, named: "stale-if-error=") { options.staleIfError = age }
+
+            if let age = try seconds(of: directive, named: "stale-if-error=") {
+                options.staleIfError = age
+            }
         }
     }
 
@@ -107,14 +131,21 @@ extension Call {
             guard let wait = try? GoDuration.parse(text) else { throw .invalidWait }
             options.maxWait = wait
         }
+
         if let text = nonEmpty(query["index"]) {
-            guard text.utf8.allSatisfy(\.isASCIIDigit), let index = UInt64(text) else { throw .invalidIndex }
+            guard text.utf8.allSatisfy(\.isASCIIDigit),
+                let index = UInt64(text)
+            else {
+                throw .invalidIndex
+            }
             options.minIndex = index
         }
     }
 
     /// Returns nil for an empty value as well, because Consul treats it like a missing one.
-    func nonEmpty(_ text: String?) -> String? { text.flatMap { $0.isEmpty ? nil : $0 } }
+    func nonEmpty(_ text: String?) -> String? {
+        text.flatMap { $0.isEmpty ? nil : $0 }
+    }
 
     /// Returns a parameter as a number, or nil. The errors are those of Go's `strconv.ParseUint`.
     func unsigned(_ name: String) throws(ConsulError) -> UInt64? {
@@ -122,7 +153,10 @@ extension Call {
         guard !text.isEmpty, text.utf8.allSatisfy(\.isASCIIDigit) else {
             throw .internal(FormatError.syntax("ParseUint", text).message)
         }
-        guard let value = UInt64(text) else { throw .internal(FormatError.range("ParseUint", text).message) }
+        guard let value = UInt64(text) else {
+            throw .internal(FormatError.range("ParseUint", text).message)
+        }
+
         return value
     }
 
@@ -134,18 +168,25 @@ extension Call {
             query.all("node-meta").map { text in
                 let parts = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
                 return (key: String(parts[0]), value: parts.count == 2 ? String(parts[1]) : "")
-            })
+            }
+        )
+
         return meta.pairs
     }
 
-    var namesSamenessGroup: Bool { nonEmpty(query["sg"]) != nil || nonEmpty(query["sameness-group"]) != nil }
+    var namesSamenessGroup: Bool {
+        nonEmpty(query["sg"]) != nil || nonEmpty(query["sameness-group"]) != nil
+    }
+
     var tags: [String]? { query.has("tag") ? query.all("tag") : nil }
     var isNearNode: Bool { nonEmpty(query["near"]) != nil }
 
     /// The source of the query. `?near` names the node from which distances are measured (`parseSource`).
     var source: QuerySource {
         var source = QuerySource(datacenter: datacenter)
-        if let near = nonEmpty(query["near"]) { source.node = near == "_agent" ? agent.identity.nodeName : near }
+        if let near = nonEmpty(query["near"]) {
+            source.node = near == "_agent" ? agent.identity.nodeName : near
+        }
         return source
     }
 
@@ -153,16 +194,27 @@ extension Call {
     var clientAddress: String {
         let forwarded = request.headers[.forwardedFor] ?? ""
         let first = forwarded.split(separator: ",", omittingEmptySubsequences: false).first ?? ""
-        if let address = IPAddress(String(first.trimmingASCIISpaces())) { return address.description }
+        if let address = IPAddress(String(first.trimmingASCIISpaces())) {
+            return address.description
+        }
         return IPAddress(String(Request.host(of: request.remoteAddress)))?.description ?? ""
     }
 
     func write(
-        _ metric: Metric.Event? = nil, _ words: [String] = [], in datacenter: String? = nil,
+        _ metric: Metric.Event? = nil,
+        _ words: [String] = [],
+        in datacenter: String? = nil,
         _ prepare: @escaping Write.Preparation
     ) -> Operation {
         let series = metric.map { MetricsKey($0, words) }
-        return .write(Write(datacenter: datacenter ?? self.datacenter, token: token, metric: series, prepare: prepare))
+        return .write(
+            Write(
+                datacenter: datacenter ?? self.datacenter,
+                token: token,
+                metric: series,
+                prepare: prepare
+            )
+        )
     }
 
     func name(orRefuse refusal: String) throws(ConsulError) -> String {
@@ -172,18 +224,22 @@ extension Call {
 
     /// Decodes the body (`decodeBody`).
     func decode<Value>(
-        _ shape: JSONStruct, orRefuse refuse: (String) -> ConsulError = { undecodable(reworded($0)) },
+        _ shape: JSONStruct,
+        orRefuse refuse: (String) -> ConsulError = { undecodable(reworded($0)) },
         _ fields: (inout JSONObjectReader) -> Value
     ) throws(ConsulError) -> Value {
         try attempt(JSONObjectReader.read(request.body, shape, release: release, fields), refuse)
     }
 
-    static func undecodable(_ message: String) -> ConsulError { .badRequest("Request decode failed: " + message) }
+    static func undecodable(_ message: String) -> ConsulError {
+        .badRequest("Request decode failed: " + message)
+    }
 
     /// Adds a hint if the field is for Consul Enterprise (`rewordUnknownEnterpriseFieldError`).
     static func reworded(_ message: String) -> String {
         message == "json: unknown field \"Namespace\""
-            ? message + " - Namespaces are a Consul Enterprise feature" : message
+            ? message + " - Namespaces are a Consul Enterprise feature"
+            : message
     }
 
     // MARK: Consul Enterprise
@@ -195,21 +251,35 @@ extension Call {
     }
 
     /// Refuses `?partition` and its header (`parseEntMetaPartition`).
-    func refusePartitions() throws(ConsulError) { try refuseFeature(.consulPartition, "partition", of: "Partitions") }
+    func refusePartitions() throws(ConsulError) {
+        try refuseFeature(.consulPartition, "partition", of: "Partitions")
+    }
 
-    private func refuseFeature(_ header: HTTPHeader, _ parameter: String, of feature: String) throws(ConsulError) {
+    private func refuseFeature(
+        _ header: HTTPHeader,
+        _ parameter: String,
+        of feature: String
+    ) throws(ConsulError) {
         func refusal(_ place: String, _ name: String) -> ConsulError {
             .badRequest("Invalid \(place): \"\(name)\" - \(feature) are a Consul Enterprise feature")
         }
-        if nonEmpty(request.headers[header]) != nil { throw refusal("header", header.name) }
-        if nonEmpty(query[parameter]) != nil { throw refusal("query parameter", parameter) }
+
+        if nonEmpty(request.headers[header]) != nil {
+            throw refusal("header", header.name)
+        }
+        if nonEmpty(query[parameter]) != nil {
+            throw refusal("query parameter", parameter)
+        }
     }
 }
 
 extension CompiledFilter {
-    static func compile<Value: Filterable>(_ options: QueryOptions, for type: Value.Type) throws(ConsulError)
-        -> CompiledFilter?
-    { try options.filter.isEmpty ? nil : checked(options.filter, for: type.filterSchema) }
+    static func compile<Value: Filterable>(
+        _ options: QueryOptions,
+        for type: Value.Type
+    ) throws(ConsulError) -> CompiledFilter? {
+        try options.filter.isEmpty ? nil : checked(options.filter, for: type.filterSchema)
+    }
 }
 
 extension Optional<CompiledFilter> {
@@ -225,7 +295,9 @@ extension Optional<CompiledFilter> {
 }
 
 extension Stored: JSONWritable where Value: JSONWritable {
-    func write(to json: inout JSONWriter) { value.write(to: &json) }
+    func write(to json: inout JSONWriter) {
+        value.write(to: &json)
+    }
 }
 
 extension HTTPHeader {

@@ -3,30 +3,61 @@
 /// The catalog (`consul agent/catalog_endpoint.go`, `agent/consul/catalog_endpoint.go`).
 enum CatalogEndpoint: Endpoint {
     static let routes = [
-        Route("/v1/catalog/register", countedAs: "catalog_register", (.put, CatalogRegistration.register)),
-        Route("/v1/catalog/deregister", countedAs: "catalog_deregister", (.put, CatalogRegistration.deregister)),
+        Route(
+            "/v1/catalog/register",
+            countedAs: "catalog_register",
+            (.put, CatalogRegistration.register)
+        ),
+        Route(
+            "/v1/catalog/deregister",
+            countedAs: "catalog_deregister",
+            (.put, CatalogRegistration.deregister)
+        ),
         Route("/v1/catalog/datacenters", countedAs: "catalog_datacenters", (.get, datacenters)),
         Route("/v1/catalog/nodes", countedAs: "catalog_nodes", (.get, nodes)),
         Route("/v1/catalog/services", countedAs: "catalog_services", (.get, services)),
         Route(
-            "/v1/catalog/service/", countedAs: "catalog_service_nodes",
-            (.get, { (call) throws(ConsulError) in try serviceNodes(call) })),
+            "/v1/catalog/service/",
+            countedAs: "catalog_service_nodes",
+            (.get, { (call) throws(ConsulError) in try serviceNodes(call) })
+        ),
         Route(
-            "/v1/catalog/connect/", countedAs: "catalog_connect_service_nodes",
-            (.get, { (call) throws(ConsulError) in try serviceNodes(call, connect: true) })),
+            "/v1/catalog/connect/",
+            countedAs: "catalog_connect_service_nodes",
+            (.get, { (call) throws(ConsulError) in try serviceNodes(call, connect: true) })
+        ),
         Route("/v1/catalog/node/", countedAs: "catalog_node_services", (.get, nodeServices)),
-        Route("/v1/catalog/node-services/", countedAs: "catalog_node_service_list", (.get, nodeServiceList)),
-        Route("/v1/catalog/gateway-services/", countedAs: "catalog_gateway_services", (.get, gatewayServices)),
+        Route(
+            "/v1/catalog/node-services/",
+            countedAs: "catalog_node_service_list",
+            (.get, nodeServiceList)
+        ),
+        Route(
+            "/v1/catalog/gateway-services/",
+            countedAs: "catalog_gateway_services",
+            (.get, gatewayServices)
+        ),
     ]
 
     private static func read(
-        _ options: QueryOptions, cacheType: String? = nil, cacheKey: String? = nil, staysInCache: Bool = false,
+        _ options: QueryOptions,
+        cacheType: String? = nil,
+        cacheKey: String? = nil,
+        staysInCache: Bool = false,
         _ run: @escaping Read.Run
     ) -> Operation {
         .read(
             Read(
-                options: options, showsConsistency: true, hasStableBody: true, stampsErrors: true, cacheType: cacheType,
-                cacheKey: cacheKey, staysInCache: staysInCache, run: run))
+                options: options,
+                showsConsistency: true,
+                hasStableBody: true,
+                stampsErrors: true,
+                cacheType: cacheType,
+                cacheKey: cacheKey,
+                staysInCache: staysInCache,
+                run: run
+            )
+        )
     }
 
     // MARK: Lists
@@ -40,13 +71,18 @@ enum CatalogEndpoint: Endpoint {
                 return Reply.json(datacenters).after(refusals)
             }
         }
+
         return .agent(as: options.token) { (view) throws(ConsulError) in
             let server = try view.cluster.nearestServer(of: view.agent)
             let datacenters = view.cluster.datacenters(knownTo: server)
             var reply = Reply.json(datacenters)
             let facts = view.agent.cache.touchUnrefreshed("catalog-datacenters", options: options, at: view.now)
             reply.headers.add(.cache, facts.isHit ? "HIT" : "MISS")
-            if facts.isHit { reply.headers.add(.age, String(facts.age.nanoseconds / 1_000_000_000)) }
+
+            if facts.isHit {
+                reply.headers.add(.age, String(facts.age.nanoseconds / 1_000_000_000))
+            }
+
             return reply.after(refusals)
         }
     }
@@ -80,6 +116,7 @@ enum CatalogEndpoint: Endpoint {
             let listed = found.value.map { ListedService(record: $0, needsNode: needsNode) }
             let visible = try view.visibleFromStart(listed) { services in
                 guard let filter else { return services }
+
                 return services.filter { service in
                     // Consul only looks up the nodes of instances if there is no `?node-meta`.
                     let record = service.record
@@ -87,6 +124,7 @@ enum CatalogEndpoint: Endpoint {
                     return instance.map { filter.matches($0) } ?? false
                 }
             }
+
             return .json(index: found.index) { ServiceTags(of: visible.elements.map(\.record)).write(to: &$0) }
                 .filtered(visible.hidesSome)
         }
@@ -94,7 +132,10 @@ enum CatalogEndpoint: Endpoint {
 
     // MARK: One service
 
-    private static func serviceNodes(_ call: Call, connect: Bool = false) throws(ConsulError) -> Operation {
+    private static func serviceNodes(
+        _ call: Call,
+        connect: Bool = false
+    ) throws(ConsulError) -> Operation {
         try call.refuseNamespaces()
         let meta = call.nodeMeta
         let options = try call.queryOptions()
@@ -109,25 +150,40 @@ enum CatalogEndpoint: Endpoint {
             if connect && !authorizer.mayRead(service: name, ofPeer: peer) {
                 return .json([ServiceNode](), finding: .stateUnread)
             }
+
             let filter = try CompiledFilter.compile(options, for: ServiceNode.self)
             let catalog = view.store.catalog(ofPeer: peer, watch: &view.watch)
             let found =
                 connect
                 ? catalog.connectServiceNodes(name, watch: &view.watch)
                 : catalog.serviceNodes(name, tags: tags, watch: &view.watch)
+
             var nodes = found.value.compactMap { catalog.serviceNode($0, mergingCentralConfig: merges) }
             var index = found.index
             for position in nodes.indices where merges {
                 nodes[position].service = try view.merged(nodes[position].service, &index)
             }
+
             let finding = merges ? view.finding(ofMerged: nodes, after: earlier) : .changed
-            if !meta.isEmpty { nodes = nodes.filter { $0.node.meta?.satisfies(meta) ?? false } }
+            if !meta.isEmpty {
+                nodes = nodes.filter { $0.node.meta?.satisfies(meta) ?? false }
+            }
+
             let seen = try view.visible(nodes) { filter.applied(to: $0) }
-            var reply = Reply.json(view.sorted(seen, byDistanceFrom: source) { $0.nodeName }, index: index)
+            var reply = Reply.json(
+                view.sorted(seen, byDistanceFrom: source) { $0.nodeName },
+                index: index
+            )
+
             reply.finding = finding
             reply.lookup = ServiceLookup(
-                withHealth: false, kind: connect ? .connect : .instances, service: name, tags: tags ?? [],
-                isFound: !seen.elements.isEmpty)
+                withHealth: false,
+                kind: connect ? .connect : .instances,
+                service: name,
+                tags: tags ?? [],
+                isFound: !seen.elements.isEmpty
+            )
+
             return reply
         }
     }
@@ -143,7 +199,13 @@ enum CatalogEndpoint: Endpoint {
             _ = try view.initialAuthorizer()
             let found = view.store.catalog.nodeServices(name, watch: &view.watch)
             let services = found.value?.services.map(\.value.service) ?? []
-            let seen = try view.visible(services: services, of: found.value?.node.value, named: \.id, filter)
+            let seen = try view.visible(
+                services: services,
+                of: found.value?.node.value,
+                named: \.id,
+                filter
+            )
+
             return .json(index: found.index) { json in
                 guard let node = seen.node else { return json.null() }
                 json.object { json in
@@ -168,18 +230,36 @@ enum CatalogEndpoint: Endpoint {
             let found = view.store.catalog.nodeServices(name, watch: &view.watch)
             var index = found.index
             var services = found.value?.services.map(\.value.service)
+
             if merges {
-                services = try services?.map { (service) throws(ConsulError) in try view.merged(service, &index) }
+                services = try services?.map { (service) throws(ConsulError) in
+                    try view.merged(service, &index)
+                }
             }
-            let seen = try view.visible(services: services ?? [], of: found.value?.node.value, named: \.name, filter)
+
+            let seen = try view.visible(
+                services: services ?? [],
+                of: found.value?.node.value,
+                named: \.name,
+                filter
+            )
+
             // The list is null if Consul has never appended to it. A filter creates an empty list, in newer releases
             // even without a node.
             let isList =
                 filter == nil
                 ? seen.node != nil && services?.isEmpty == false
                 : seen.node != nil || view.store.release.has(.filterAfterACL)
+
             let finding =
-                merges ? view.finding(ofMerged: services ?? [], on: found.value?.node.value, after: earlier) : .changed
+                merges
+                ? view.finding(
+                    ofMerged: services ?? [],
+                    on: found.value?.node.value,
+                    after: earlier
+                )
+                : .changed
+
             return .json(index: index, finding: finding) { json in
                 json.object { json in
                     json.member("Node", seen.node)
@@ -212,14 +292,24 @@ struct VisibleNode {
 extension ReadView {
     /// In one of its two answers, Consul checks the IDs of services instead of their names (`filterNodeServices`).
     fileprivate mutating func visible(
-        services: [NodeService], of node: Node?, named name: (NodeService) -> String, _ filter: CompiledFilter?
+        services: [NodeService],
+        of node: Node?,
+        named name: (NodeService) -> String,
+        _ filter: CompiledFilter?
     ) throws(ConsulError) -> VisibleNode {
         let authorizer = try authorizer()
         guard let node else { return VisibleNode() }
-        guard authorizer.allows(.read, .node(node.name)) else { return VisibleNode(hidesSome: mentionsHidden) }
+        guard authorizer.allows(.read, .node(node.name)) else {
+            return VisibleNode(hidesSome: mentionsHidden)
+        }
+
         let seen = Visible(services, store.release, filtered: { filter.applied(to: $0) }) { all in
             Visible(all.filter { authorizer.mayRead(service: name($0)) }, of: all)
         }
-        return VisibleNode(node: node, services: seen.elements, hidesSome: mentionsHidden && seen.hidesSome)
+        return VisibleNode(
+            node: node,
+            services: seen.elements,
+            hidesSome: mentionsHidden && seen.hidesSome
+        )
     }
 }

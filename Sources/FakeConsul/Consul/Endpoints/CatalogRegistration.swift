@@ -5,7 +5,10 @@ enum CatalogRegistration {
     static func register(_ call: Call) throws(ConsulError) -> Operation {
         try call.refuseNamespaces()
         let request = try call.decode(.plain("structs.RegisterRequest")) { RegisterRequest(&$0) }
-        if request.panics { return .hangUp }
+        if request.panics {
+            return .hangUp
+        }
+
         let datacenter = call.nonEmpty(request.datacenter) ?? call.agent.identity.datacenter
         return call.write(.catalogRegister, in: datacenter) { (view) throws(ConsulError) in
             let authorizer = try view.authorizer()
@@ -27,7 +30,9 @@ enum CatalogRegistration {
                 // In the words for registrations. Consul's own are not known.
                 throw .internal("cannot deregister requests with PeerName in them")
             }
+
             guard !request.command.node.isEmpty else { throw .internal("Must provide node") }
+
             var watch = WatchSet(isRecording: false)
             let catalog = view.store.catalog(ofPeer: peer, watch: &watch)
             try view.authorizer().vet(request.command, against: catalog)
@@ -48,10 +53,14 @@ private struct DeregisterRequest {
     init(_ object: inout JSONObjectReader) {
         datacenter = object.string("Datacenter")
         command = DeregisterCommand(
-            node: object.string("Node"), serviceID: object.string("ServiceID"),
-            checkID: object.string("CheckID", type: "types.CheckID"))
+            node: object.string("Node"),
+            serviceID: object.string("ServiceID"),
+            checkID: object.string("CheckID", type: "types.CheckID")
+        )
+
         command.peer = object.string("PeerName")
         _ = object.string("Token")
+
         // Obsolete, but still accepted.
         _ = object.string("Address")
     }
@@ -81,43 +90,76 @@ private struct RegisterRequest {
             panics = panics || object.hasNull("Proxy")
             return NodeService(&object)
         }
+
         let readCheck = { (object: inout JSONObjectReader) in
             peers.append(object.string("PeerName"))
             panics = panics || object.hasNull("Definition")
             return HealthCheck(&object)
         }
+
         let single = object.struct("Check", HealthCheck.shape, readCheck)
-        checks = object.structs("Checks", type: "structs.HealthChecks", of: HealthCheck.shape, readCheck) ?? []
+        checks =
+            object.structs(
+                "Checks",
+                type: "structs.HealthChecks",
+                of: HealthCheck.shape,
+                readCheck
+            ) ?? []
+
         self.panics = panics
-        if let single { checks.append(single) }
+        if let single {
+            checks.append(single)
+        }
+
         skipNodeUpdate = object.bool("SkipNodeUpdate")
         _ = (object.string("Token"), RaftIndexes(&object))
         namesPeer = peers.contains { !$0.isEmpty }
     }
 
-    func command(datacenter: String, by authorizer: Authorizer, _ release: ConsulRelease) throws(ConsulError)
-        -> RegisterCommand
-    {
-        if namesPeer { throw .internal("cannot register requests with PeerName in them") }
-        if let refusal = CatalogRules.refusal(ofNode: node.name, id: node.id) { throw .internal(refusal) }
+    func command(
+        datacenter: String,
+        by authorizer: Authorizer,
+        _ release: ConsulRelease
+    ) throws(ConsulError) -> RegisterCommand {
+        if namesPeer {
+            throw .internal("cannot register requests with PeerName in them")
+        }
+        if let refusal = CatalogRules.refusal(ofNode: node.name, id: node.id) {
+            throw .internal(refusal)
+        }
+
         try refuse(
-            if: node.address.isEmpty && !skipNodeUpdate, .internal("Must provide address if SkipNodeUpdate is not set"))
+            if: node.address.isEmpty && !skipNodeUpdate,
+            .internal("Must provide address if SkipNodeUpdate is not set")
+        )
+
         var command = RegisterCommand(node: node, skipNodeUpdate: skipNodeUpdate)
         command.node.datacenter = datacenter
+
         if var service {
-            if let refusal = CatalogRules.settle(&service, release) { throw .internal(refusal) }
+            if let refusal = CatalogRules.settle(&service, release) {
+                throw .internal(refusal)
+            }
             try authorizer.vet(service)
             command.service = service
         }
+
         command.checks = checks.map(completed)
         return command
     }
 
     private func completed(_ check: HealthCheck) -> HealthCheck {
         var check = check
-        if check.node.isEmpty { check.node = node.name }
-        if check.id.isEmpty { check.id = check.name }
-        if check.type.isEmpty { check.type = check.definition.type }
+        if check.node.isEmpty {
+            check.node = node.name
+        }
+        if check.id.isEmpty {
+            check.id = check.name
+        }
+        if check.type.isEmpty {
+            check.type = check.definition.type
+        }
+
         return check
     }
 }
@@ -127,25 +169,35 @@ enum CatalogRules {
     static func refusal(ofNode name: String, id: String) -> String? {
         guard !name.isEmpty else { return "Must provide node" }
         guard !id.isEmpty else { return nil }
+
         do {
             _ = try UUIDText.parse(id)
             return nil
-        } catch { return "Bad node ID: \(error.message)" }
+        } catch {
+            return "Bad node ID: \(error.message)"
+        }
     }
 
     /// Fills in a missing ID. Returns Consul's error for the service, or nil if it is valid.
     static func settle(_ service: inout NodeService, _ release: ConsulRelease) -> String? {
         let refusals = service.refusals(release)
-        if !refusals.isEmpty { return GoMultiError.text(refusals) }
+        if !refusals.isEmpty {
+            return GoMultiError.text(refusals)
+        }
+
         if service.id.isEmpty, service.name.isEmpty, release.has(.serviceNameRequired) {
             return
                 "service name (Service.Service) is required; both Service ID (Service.ID) and Service Name cannot be "
                 + "empty"
         }
-        if service.id.isEmpty { service.id = service.name }
+
+        if service.id.isEmpty {
+            service.id = service.name
+        }
         if !service.id.isEmpty && service.name.isEmpty {
             return "Must provide service name (Service.Service) when service ID is provided"
         }
+
         return ["0.0.0.0", "::", "[::]"].contains(service.address) ? "Invalid service address" : nil
     }
 }

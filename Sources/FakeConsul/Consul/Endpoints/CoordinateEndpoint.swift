@@ -3,8 +3,10 @@
 /// Network coordinates (`consul agent/coordinate_endpoint.go`, `agent/consul/coordinate_endpoint.go`).
 enum CoordinateEndpoint: Endpoint {
     static let routes = [
-        Route("/v1/coordinate/datacenters", (.get, datacenters)), Route("/v1/coordinate/nodes", (.get, nodes)),
-        Route("/v1/coordinate/node/", (.get, node)), Route("/v1/coordinate/update", (.put, update)),
+        Route("/v1/coordinate/datacenters", (.get, datacenters)),
+        Route("/v1/coordinate/nodes", (.get, nodes)),
+        Route("/v1/coordinate/node/", (.get, node)),
+        Route("/v1/coordinate/update", (.put, update)),
     ]
 
     private static func datacenters(_ call: Call) throws(ConsulError) -> Operation {
@@ -22,7 +24,10 @@ enum CoordinateEndpoint: Endpoint {
         let segment = call.query["segment"]
         return .read(Read(options: options, stampsErrors: true)) { (view) throws(ConsulError) in
             let seen = try view.visible(view.store.coordinates.list(watch: &view.watch))
-            let narrowed = Visible(elements: narrowed(seen.elements, to: segment), hidesSome: seen.hidesSome)
+            let narrowed = Visible(
+                elements: narrowed(seen.elements, to: segment),
+                hidesSome: seen.hidesSome
+            )
             return .json(narrowed, index: view.store.coordinates.index)
         }
     }
@@ -32,18 +37,27 @@ enum CoordinateEndpoint: Endpoint {
         try refuseDisabled(call)
         let options = try call.queryOptions()
         try call.refusePartitions()
-        let (name, segment) = (call.tailText, call.query["segment"])
+        let name = call.tailText
+        let segment = call.query["segment"]
         return .read(Read(options: options, stampsErrors: true)) { (view) throws(ConsulError) in
             try view.initialAuthorizer().require(.read, .node(name))
             let found = narrowed(view.store.coordinates.get(name, watch: &view.watch), to: segment)
             let index = view.store.coordinates.index
-            if found.isEmpty { return Reply(.notFound, index: index).with(.late) }
-            let renamed = found.map { NodeCoordinate(node: name, segment: $0.segment, coordinate: $0.coordinate) }
+            if found.isEmpty {
+                return Reply(.notFound, index: index).with(.late)
+            }
+
+            let renamed = found.map {
+                NodeCoordinate(node: name, segment: $0.segment, coordinate: $0.coordinate)
+            }
             return .json(renamed, index: index)
         }
     }
 
-    private static func narrowed(_ coordinates: [NodeCoordinate], to segment: String?) -> [NodeCoordinate] {
+    private static func narrowed(
+        _ coordinates: [NodeCoordinate],
+        to segment: String?
+    ) -> [NodeCoordinate] {
         guard let segment else { return coordinates }
         return coordinates.filter { $0.segment.hasSameBytes(as: segment) }
     }
@@ -58,11 +72,18 @@ enum CoordinateEndpoint: Endpoint {
             datacenter = object.string("Datacenter")
             _ = object.string("Token")
             return NodeCoordinate(
-                node: object.string("Node"), segment: object.string("Segment"), coordinate: coordinate ?? .origin)
+                node: object.string("Node"),
+                segment: object.string("Segment"),
+                coordinate: coordinate ?? .origin
+            )
         }
+
         try call.refuseNamespaces()
         guard coordinate != nil else { return .hangUp }
-        return call.write(in: call.datacenter(or: datacenter)) { (view) throws(ConsulError) in try view.take(update) }
+
+        return call.write(in: call.datacenter(or: datacenter)) { (view) throws(ConsulError) in
+            try view.take(update)
+        }
     }
 
     private static func refuseDisabled(_ call: Call) throws(ConsulError) {

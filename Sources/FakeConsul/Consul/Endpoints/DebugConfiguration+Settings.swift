@@ -12,9 +12,12 @@ extension DebugConfiguration {
         let http = Self.inUse(open.http, addresses.http)
         let https = Self.inUse(open.https, addresses.https)
         return [
-            "DNSAddrs": dns.map { "tcp://" + $0 } + dns.map { "udp://" + $0 }, "DNSPort": Self.port(ports.dns, dns),
-            "HTTPAddrs": http.map(Self.withScheme), "HTTPPort": Self.port(ports.http, http),
-            "HTTPSAddrs": https.map(Self.withScheme), "HTTPSPort": Self.port(ports.https, https),
+            "DNSAddrs": dns.map { "tcp://" + $0 } + dns.map { "udp://" + $0 },
+            "DNSPort": Self.port(ports.dns, dns),
+            "HTTPAddrs": http.map(Self.withScheme),
+            "HTTPPort": Self.port(ports.http, http),
+            "HTTPSAddrs": https.map(Self.withScheme),
+            "HTTPSPort": Self.port(ports.https, https),
             "GRPCAddrs": addresses.grpc.map { Self.withScheme($0.description) },
             "GRPCTLSAddrs": addresses.grpcTLS.map { Self.withScheme($0.description) },
             "GRPCKeepaliveInterval": configuration.performance.grpcKeepaliveInterval,
@@ -29,7 +32,9 @@ extension DebugConfiguration {
         open.isEmpty ? configured.map(\.description) : open
     }
 
-    private static func isUnixSocket(_ address: String) -> Bool { address.contains("/") || !address.contains(":") }
+    private static func isUnixSocket(_ address: String) -> Bool {
+        address.contains("/") || !address.contains(":")
+    }
 
     private static func withScheme(_ address: String) -> String {
         (isUnixSocket(address) ? "unix://" : "tcp://") + address
@@ -48,27 +53,43 @@ extension DebugConfiguration {
         let autoEncrypt = configuration.autoEncrypt
         return [
             "TLS": [
-                "AutoTLS": configuration.isGivenCertificates, "Domain": configuration.dns.domain,
-                "EnableAgentTLSForChecks": configuration.agent.enableAgentTLSForChecks, "GRPC": Self.members(tls.grpc),
-                "HTTPS": Self.members(tls.https), "InternalRPC": Self.members(tls.internalRPC, isRPC: true),
-                "NodeName": identity.nodeName, "ServerMode": identity.isServer,
+                "AutoTLS": configuration.isGivenCertificates,
+                "Domain": configuration.dns.domain,
+                "EnableAgentTLSForChecks": configuration.agent.enableAgentTLSForChecks,
+                "GRPC": Self.members(tls.grpc),
+                "HTTPS": Self.members(tls.https),
+                "InternalRPC": Self.members(tls.internalRPC, isRPC: true),
+                "NodeName": identity.nodeName,
+                "ServerMode": identity.isServer,
                 "ServerName": configuration.server.serverName,
             ] as JSONMembers,
             "StaticRuntimeConfig": [
                 "EncryptVerifyIncoming": configuration.encryption.verifyIncoming,
                 "EncryptVerifyOutgoing": configuration.encryption.verifyOutgoing,
-            ] as JSONMembers, "AutoEncryptTLS": autoEncrypt.tls, "AutoEncryptAllowTLS": autoEncrypt.allowTLS,
-            "AutoEncryptDNSSAN": autoEncrypt.dnsSAN, "AutoEncryptIPSAN": autoEncrypt.ipSAN.map(Self.bytes),
+            ] as JSONMembers,
+            "AutoEncryptTLS": autoEncrypt.tls,
+            "AutoEncryptAllowTLS": autoEncrypt.allowTLS,
+            "AutoEncryptDNSSAN": autoEncrypt.dnsSAN,
+            "AutoEncryptIPSAN": autoEncrypt.ipSAN.map(Self.bytes),
             "AutoConfig": autoConfig,
         ]
     }
 
-    private static func members(_ listener: AgentConfiguration.TLS.Listener, isRPC: Bool = false) -> JSONMembers {
+    private static func members(
+        _ listener: AgentConfiguration.TLS.Listener,
+        isRPC: Bool = false
+    ) -> JSONMembers {
         [
-            "CAFile": listener.caFile, "CAPath": listener.caPath, "CertFile": listener.certFile, "KeyFile": "hidden",
-            "CipherSuites": listener.cipherSuites, "TLSMinVersion": listener.minVersion,
-            "UseAutoCert": listener.useAutoCert, "VerifyIncoming": listener.verifyIncoming,
-            "VerifyOutgoing": listener.verifyOutgoing, "VerifyServerHostname": isRPC && listener.verifyServerHostname,
+            "CAFile": listener.caFile,
+            "CAPath": listener.caPath,
+            "CertFile": listener.certFile,
+            "KeyFile": "hidden",
+            "CipherSuites": listener.cipherSuites,
+            "TLSMinVersion": listener.minVersion,
+            "UseAutoCert": listener.useAutoCert,
+            "VerifyIncoming": listener.verifyIncoming,
+            "VerifyOutgoing": listener.verifyOutgoing,
+            "VerifyServerHostname": isRPC && listener.verifyServerHostname,
         ]
     }
 
@@ -87,26 +108,45 @@ extension DebugConfiguration {
             "BoundAudiences": settings.strings("bound_audiences"),
             "ClaimMappings": settings.stringMap("claim_mappings"),
             "ListClaimMappings": settings.stringMap("list_claim_mappings"),
-            "OIDCDiscoveryURL": text("oidc_discovery_url"), "OIDCDiscoveryCACert": text("oidc_discovery_ca_cert"),
-            "JWKSURL": text("jwks_url"), "JWKSCACert": text("jwks_ca_cert"),
-            "JWTValidationPubKeys": settings.strings("jwt_validation_pub_keys"), "BoundIssuer": text("bound_issuer"),
+            "OIDCDiscoveryURL": text("oidc_discovery_url"),
+            "OIDCDiscoveryCACert": text("oidc_discovery_ca_cert"),
+            "JWKSURL": text("jwks_url"),
+            "JWKSCACert": text("jwks_ca_cert"),
+            "JWTValidationPubKeys": settings.strings("jwt_validation_pub_keys"),
+            "BoundIssuer": text("bound_issuer"),
             "ExpirationLeeway": settings.duration("expiration_leeway").nanoseconds,
             "NotBeforeLeeway": settings.duration("not_before_leeway").nanoseconds,
             "ClockSkewLeeway": settings.duration("clock_skew_leeway").nanoseconds,
         ]
+
         let method = JSONValue.object(
             merging: [
-                "ACLAuthMethodEnterpriseFields": JSONValue.object([]), "Config": config, "Description": "",
-                "DisplayName": "", "EnterpriseMeta": JSONValue.object([]), "MaxTokenTTL": Duration.zero,
-                "Name": "Auto Config Authorizer", "RaftIndex": ["CreateIndex": 0, "ModifyIndex": 0] as JSONMembers,
-                "TokenLocality": "", "Type": "jwt",
-            ], identity.release.with(.tokenNames, ["TokenNameFormat": "hidden"]))
+                "ACLAuthMethodEnterpriseFields": JSONValue.object([]),
+                "Config": config,
+                "Description": "",
+                "DisplayName": "",
+                "EnterpriseMeta": JSONValue.object([]),
+                "MaxTokenTTL": Duration.zero,
+                "Name": "Auto Config Authorizer",
+                "RaftIndex": ["CreateIndex": 0, "ModifyIndex": 0] as JSONMembers,
+                "TokenLocality": "",
+                "Type": "jwt",
+            ],
+            identity.release.with(.tokenNames, ["TokenNameFormat": "hidden"])
+        )
+
         return [
             "Authorizer": [
-                "AllowReuse": settings.bool("allow_reuse") ?? false, "AuthMethod": method,
-                "ClaimAssertions": settings.strings("claim_assertions") ?? [], "Enabled": autoConfig.authorizerEnabled,
-            ] as JSONMembers, "DNSSANs": autoConfig.dnsSANs, "IPSANs": autoConfig.ipSANs.map(Self.bytes),
-            "Enabled": autoConfig.isEnabled, "IntroToken": "hidden", "IntroTokenFile": autoConfig.introTokenFile,
+                "AllowReuse": settings.bool("allow_reuse") ?? false,
+                "AuthMethod": method,
+                "ClaimAssertions": settings.strings("claim_assertions") ?? [],
+                "Enabled": autoConfig.authorizerEnabled,
+            ] as JSONMembers,
+            "DNSSANs": autoConfig.dnsSANs,
+            "IPSANs": autoConfig.ipSANs.map(Self.bytes),
+            "Enabled": autoConfig.isEnabled,
+            "IntroToken": "hidden",
+            "IntroTokenFile": autoConfig.introTokenFile,
             "ServerAddresses": autoConfig.serverAddresses,
         ]
     }
@@ -122,8 +162,10 @@ extension DebugConfiguration {
         return [
             "ConnectCAConfig": JSONValue.object(connect.caConfig),
             "ConnectMeshGatewayWANFederationEnabled": connect.meshGatewayWANFederation,
-            "PrimaryGateways": server.primaryGateways, "PrimaryGatewaysInterval": server.primaryGatewaysInterval,
-            "Locality": locality, "ReadReplica": configuration.settings.bool("read_replica") ?? false,
+            "PrimaryGateways": server.primaryGateways,
+            "PrimaryGatewaysInterval": server.primaryGatewaysInterval,
+            "Locality": locality,
+            "ReadReplica": configuration.settings.bool("read_replica") ?? false,
             "RPCConfig": ["EnableStreaming": server.enableStreaming] as JSONMembers,
         ]
     }
@@ -131,13 +173,15 @@ extension DebugConfiguration {
     var rates: JSONMembers {
         let limits = configuration.limits
         return [
-            "RPCRateLimit": Self.number(limits.rpcRate), "RequestLimitsReadRate": Self.number(limits.requests.readRate),
+            "RPCRateLimit": Self.number(limits.rpcRate),
+            "RequestLimitsReadRate": Self.number(limits.requests.readRate),
             "RequestLimitsWriteRate": Self.number(limits.requests.writeRate),
             "XDSUpdateRateLimit": Self.number(configuration.agent.xdsUpdates),
             "SyncCoordinateRateTarget": configuration.agent.coordinateUpdatesPerSecond,
             "Cache": [
                 "EntryFetchMaxBurst": configuration.cache.entryFetchMaxBurst,
-                "EntryFetchRate": Self.number(configuration.cache.entryFetchRate), "Logger": JSONValue.null,
+                "EntryFetchRate": Self.number(configuration.cache.entryFetchRate),
+                "Logger": JSONValue.null,
             ] as JSONMembers,
         ]
     }
@@ -153,11 +197,16 @@ extension DebugConfiguration {
         return [
             "BuildDate": Timestamp.goString(nanoseconds: buildDate),
             "AutoReloadConfigCoalesceInterval": Duration.seconds(1),
-            "LocalProxyConfigResyncInterval": Duration.seconds(30), "ConnectTestCALeafRootChangeSpread": Duration.zero,
-            "ConsulCoordinateUpdateBatchSize": 128, "ConsulCoordinateUpdateMaxBatches": 5,
+            "LocalProxyConfigResyncInterval": Duration.seconds(30),
+            "ConnectTestCALeafRootChangeSpread": Duration.zero,
+            "ConsulCoordinateUpdateBatchSize": 128,
+            "ConsulCoordinateUpdateMaxBatches": 5,
             "ConsulCoordinateUpdatePeriod": configuration.isDevMode ? Duration.milliseconds(100) : Duration.seconds(5),
-            "EnterpriseRuntimeConfig": JSONValue.object([]), "PeeringTestAllowPeerRegistrations": false,
-            "SegmentLimit": 64, "SegmentNameLimit": 64, "Segments": JSONValue.array([]),
+            "EnterpriseRuntimeConfig": JSONValue.object([]),
+            "PeeringTestAllowPeerRegistrations": false,
+            "SegmentLimit": 64,
+            "SegmentNameLimit": 64,
+            "Segments": JSONValue.array([]),
         ]
     }
 
@@ -167,9 +216,15 @@ extension DebugConfiguration {
         let cloud = configuration.settings.table("cloud")
         let text = { (key: String) in cloud.string(key) ?? "" }
         return [
-            "AuthURL": text("auth_url"), "ClientID": text("client_id"), "ClientSecret": "hidden",
-            "Hostname": text("hostname"), "ManagementToken": "hidden", "NodeID": identity.nodeID,
-            "NodeName": identity.nodeName, "ResourceID": text("resource_id"), "ScadaAddress": text("scada_address"),
+            "AuthURL": text("auth_url"),
+            "ClientID": text("client_id"),
+            "ClientSecret": "hidden",
+            "Hostname": text("hostname"),
+            "ManagementToken": "hidden",
+            "NodeID": identity.nodeID,
+            "NodeName": identity.nodeName,
+            "ResourceID": text("resource_id"),
+            "ScadaAddress": text("scada_address"),
             "TLSConfig": JSONValue.null,
         ]
     }
@@ -178,26 +233,34 @@ extension DebugConfiguration {
         let store = configuration.raft.logStore
         let settings = configuration.settings.table("raft_logstore")
         return [
-            "Backend": store.backend, "DisableLogCache": settings.bool("disable_log_cache") ?? false,
-            "BoltDB": ["NoFreelistSync": settings.table("boltdb").bool("no_freelist_sync") ?? false] as JSONMembers,
+            "Backend": store.backend,
+            "DisableLogCache": settings.bool("disable_log_cache") ?? false,
+            "BoltDB": [
+                "NoFreelistSync": settings.table("boltdb").bool("no_freelist_sync") ?? false
+            ] as JSONMembers,
             "Verification": [
                 "Enabled": settings.table("verification").bool("enabled") ?? false,
                 "Interval": store.verificationInterval,
-            ] as JSONMembers, "WAL": ["SegmentSize": store.walSegmentMegabytes << 20] as JSONMembers,
+            ] as JSONMembers,
+            "WAL": ["SegmentSize": store.walSegmentMegabytes << 20] as JSONMembers,
         ]
     }
 
     var metricsProxy: JSONMembers {
         let proxy = configuration.ui.metricsProxy
-        let headers = proxy.addHeaders.map { header -> JSONMembers in ["Name": header.name, "Value": "hidden"] }
+        let headers = proxy.addHeaders.map { header -> JSONMembers in
+            ["Name": header.name, "Value": "hidden"]
+        }
         return ["AddHeaders": headers, "BaseURL": proxy.baseURL, "PathAllowlist": proxy.pathAllowlist]
     }
 
     var prometheus: JSONMembers {
         [
             "Expiration": configuration.telemetry.prometheusRetentionTime,
-            "Name": configuration.telemetry.metricsPrefix, "CounterDefinitions": JSONValue.array([]),
-            "GaugeDefinitions": JSONValue.array([]), "SummaryDefinitions": JSONValue.array([]),
+            "Name": configuration.telemetry.metricsPrefix,
+            "CounterDefinitions": JSONValue.array([]),
+            "GaugeDefinitions": JSONValue.array([]),
+            "SummaryDefinitions": JSONValue.array([]),
             "Registerer": JSONValue.null,
         ]
     }
@@ -206,13 +269,19 @@ extension DebugConfiguration {
         let telemetry = configuration.settings.table("telemetry")
         let text = { (key: String) in telemetry.string("circonus_" + key) ?? "" }
         return [
-            "CirconusAPIApp": text("api_app"), "CirconusAPIToken": "hidden", "CirconusAPIURL": text("api_url"),
-            "CirconusBrokerID": text("broker_id"), "CirconusBrokerSelectTag": text("broker_select_tag"),
+            "CirconusAPIApp": text("api_app"),
+            "CirconusAPIToken": "hidden",
+            "CirconusAPIURL": text("api_url"),
+            "CirconusBrokerID": text("broker_id"),
+            "CirconusBrokerSelectTag": text("broker_select_tag"),
             "CirconusCheckDisplayName": text("check_display_name"),
             "CirconusCheckForceMetricActivation": text("check_force_metric_activation"),
-            "CirconusCheckID": text("check_id"), "CirconusCheckInstanceID": text("check_instance_id"),
-            "CirconusCheckSearchTag": text("check_search_tag"), "CirconusCheckTags": text("check_tags"),
-            "CirconusSubmissionInterval": text("submission_interval"), "CirconusSubmissionURL": text("submission_url"),
+            "CirconusCheckID": text("check_id"),
+            "CirconusCheckInstanceID": text("check_instance_id"),
+            "CirconusCheckSearchTag": text("check_search_tag"),
+            "CirconusCheckTags": text("check_tags"),
+            "CirconusSubmissionInterval": text("submission_interval"),
+            "CirconusSubmissionURL": text("submission_url"),
         ]
     }
 
@@ -240,13 +309,18 @@ extension JSONValue {
         .object(
             members.map { member in
                 guard DebugConfiguration.isSecret(member.name) else { return member }
-                guard case .array(let values) = member.value else { return (member.name, .string("hidden")) }
+                guard case .array(let values) = member.value else {
+                    return (member.name, .string("hidden"))
+                }
                 return (member.name, .array(values.map { _ in .string("hidden") }))
-            })
+            }
+        )
     }
 }
 
 extension ConfigurationTree {
     /// Returns a duration as it was configured; zero if it is missing.
-    func duration(_ key: String) -> Duration { string(key).flatMap { try? GoDuration.parse($0) } ?? .zero }
+    func duration(_ key: String) -> Duration {
+        string(key).flatMap { try? GoDuration.parse($0) } ?? .zero
+    }
 }

@@ -23,26 +23,38 @@ enum DebugEndpoint: Endpoint {
             } else {
                 reply = Reply(.forbidden, body: call.release.has(.typeWithoutBody) ? .text("") : .none)
             }
+
             reply.hasAPIHeaders = false
             return reply
         }
     }
 
     private static let profiles: [(name: String, sample: String, unit: String)] = [
-        ("allocs", "alloc_space", "bytes"), ("block", "contentions", "count"), ("goroutine", "goroutine", "count"),
-        ("heap", "inuse_space", "bytes"), ("mutex", "contentions", "count"), ("threadcreate", "threadcreate", "count"),
+        ("allocs", "alloc_space", "bytes"),
+        ("block", "contentions", "count"),
+        ("goroutine", "goroutine", "count"),
+        ("heap", "inuse_space", "bytes"),
+        ("mutex", "contentions", "count"),
+        ("threadcreate", "threadcreate", "count"),
     ]
 
     private static func profile(_ call: Call) -> Reply {
         let name = call.tailText
-        if name.isEmpty { return index }
+        if name.isEmpty {
+            return index
+        }
+
         guard let profile = profiles.first(where: { $0.name.hasSameBytes(as: name) }) else {
             var unknown = Reply(.notFound, body: .text("Unknown profile\n"))
             unknown.headers[HTTPHeader("X-Go-Pprof")] = "1"
             return unknown
         }
+
         let debug = Int(call.query["debug"] ?? "") ?? 0
-        if debug != 0 { return .text("\(name) profile: total 0\n") }
+        if debug != 0 {
+            return .text("\(name) profile: total 0\n")
+        }
+
         return file(name, emptyProfile(of: profile.sample, in: profile.unit))
     }
 
@@ -69,6 +81,7 @@ enum DebugEndpoint: Endpoint {
             kind.uint(1, 1)
             kind.uint(2, 2)
         }
+
         profile.texts(6, ["", sample, unit])
         return Gzip.store(profile.bytes)
     }
@@ -76,4 +89,8 @@ enum DebugEndpoint: Endpoint {
     private static var trace: [UInt8] { Array("go 1.19 trace\0\0\0".utf8) }
 }
 
-extension Reply { fileprivate static func text(_ text: String) -> Reply { Reply(body: .text(text)) } }
+extension Reply {
+    fileprivate static func text(_ text: String) -> Reply {
+        Reply(body: .text(text))
+    }
+}

@@ -6,12 +6,19 @@ enum EventEndpoint: Endpoint {
 
     @Sendable static func fire(_ call: Call) throws(ConsulError) -> Operation {
         var event = UserEvent(name: call.tailText)
-        if event.name.isEmpty { throw .badRequest("Missing name") }
+        if event.name.isEmpty {
+            throw .badRequest("Missing name")
+        }
+
         event.nodeFilter = call.query["node"] ?? ""
         event.serviceFilter = call.query["service"] ?? ""
         event.tagFilter = call.query["tag"] ?? ""
         event.payload = try payload(of: call)
-        if let refusal = event.refusal { throw .internal(refusal) }
+
+        if let refusal = event.refusal {
+            throw .internal(refusal)
+        }
+
         let options = QueryOptions(datacenter: call.datacenter, token: call.token)
         return .read(Read(options: options, needsNoLeader: true, isPlain: true, rewords: reworded)) {
             [event] (view) throws(ConsulError) in
@@ -22,19 +29,28 @@ enum EventEndpoint: Endpoint {
 
     /// Returns nil without a payload. Consul ignores a chunked body, and newer releases refuse it.
     private static func payload(of call: Call) throws(ConsulError) -> [UInt8]? {
-        let (length, limit) = (call.request.contentLength, 300)
+        let length = call.request.contentLength
+        let limit = 300
         if call.release.has(.eventLimit) {
-            if length < 0 { throw .badRequest("Event payload size must be greater than zero") }
+            if length < 0 {
+                throw .badRequest("Event payload size must be greater than zero")
+            }
+
             let sizes = "received \(length) bytes, max size: \(limit) bytes"
             let advice = "User events should be kept small for efficient gossip propagation."
-            if length > limit { throw ConsulError(.payloadTooLarge, "Event payload too large, \(sizes). \(advice)") }
+            if length > limit {
+                throw ConsulError(.payloadTooLarge, "Event payload too large, \(sizes). \(advice)")
+            }
         }
+
         return length > 0 ? call.request.body : nil
     }
 
     /// Shortens a denial, as Consul does. All other errors get status 500, even that of an unknown token.
     private static func reworded(_ error: ConsulError) -> ConsulError {
-        if error.message.contains(ConsulError.permissionDenied.message) { return .permissionDenied }
+        if error.message.contains(ConsulError.permissionDenied.message) {
+            return .permissionDenied
+        }
         return .internal(error.message)
     }
 
@@ -50,12 +66,18 @@ enum EventEndpoint: Endpoint {
             let authorizer = if let standing { standing } else { try view.authorizer() }
             standing = authorizer
             view.watch.insert(.events(agent: view.agent.number))
-            let events = view.agent.events.entries().filter { name.isEmpty || $0.name.hasSameBytes(as: name) }
+            let events = view.agent.events.entries().filter {
+                name.isEmpty || $0.name.hasSameBytes(as: name)
+            }
             let seen = view.visible(events, to: authorizer)
             let index = seen.elements.last?.index ?? 1
             var reply = Reply.json(seen)
             reply.headers.add(.consulIndex, String(max(1, index)))
-            if index == options.minIndex { reply.finding = .unchanged }
+
+            if index == options.minIndex {
+                reply.finding = .unchanged
+            }
+
             return reply
         }
     }

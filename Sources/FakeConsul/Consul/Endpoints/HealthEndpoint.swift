@@ -3,11 +3,21 @@
 /// Checks, and service instances with their checks (`consul agent/health_endpoint.go`).
 enum HealthEndpoint: Endpoint {
     static let routes = [
-        Route("/v1/health/node/", (.get, nodeChecks)), Route("/v1/health/checks/", (.get, serviceChecks)),
+        Route("/v1/health/node/", (.get, nodeChecks)),
+        Route("/v1/health/checks/", (.get, serviceChecks)),
         Route("/v1/health/state/", (.get, checksInState)),
-        Route("/v1/health/service/", (.get, { (call) throws(ConsulError) in try serviceNodes(call, .instances) })),
-        Route("/v1/health/connect/", (.get, { (call) throws(ConsulError) in try serviceNodes(call, .connect) })),
-        Route("/v1/health/ingress/", (.get, { (call) throws(ConsulError) in try serviceNodes(call, .ingress) })),
+        Route(
+            "/v1/health/service/",
+            (.get, { (call) throws(ConsulError) in try serviceNodes(call, .instances) })
+        ),
+        Route(
+            "/v1/health/connect/",
+            (.get, { (call) throws(ConsulError) in try serviceNodes(call, .connect) })
+        ),
+        Route(
+            "/v1/health/ingress/",
+            (.get, { (call) throws(ConsulError) in try serviceNodes(call, .ingress) })
+        ),
     ]
 
     // MARK: Checks
@@ -31,15 +41,23 @@ enum HealthEndpoint: Endpoint {
     }
 
     private static func checks(
-        _ call: Call, near source: QuerySource, of subject: String,
+        _ call: Call,
+        near source: QuerySource,
+        of subject: String,
         _ find: @escaping (inout ReadView, String, [(key: String, value: String)]) -> Catalog.Checks
     ) throws(ConsulError) -> Operation {
         try call.refuseNamespaces()
         let meta = call.nodeMeta
         let options = try call.queryOptions()
         let name = try call.name(orRefuse: "Missing \(subject)")
-        return .read(Read(options: options, showsConsistency: true, hasStableBody: true, stampsErrors: true)) {
-            (view) throws(ConsulError) in
+        return .read(
+            Read(
+                options: options,
+                showsConsistency: true,
+                hasStableBody: true,
+                stampsErrors: true
+            )
+        ) { (view) throws(ConsulError) in
             let filter = try CompiledFilter.compile(options, for: HealthCheck.self)
             _ = try view.initialAuthorizer()
             let found = find(&view, name, meta)
@@ -50,19 +68,41 @@ enum HealthEndpoint: Endpoint {
 
     // MARK: Services
 
-    private static func serviceNodes(_ call: Call, _ which: ServiceLookup.Kind) throws(ConsulError) -> Operation {
+    private static func serviceNodes(
+        _ call: Call,
+        _ which: ServiceLookup.Kind
+    ) throws(ConsulError) -> Operation {
         try call.refuseNamespaces()
         let meta = call.nodeMeta
         let options = try call.queryOptions()
-        let (tags, passing, source) = (call.tags, Passing(call.query["passing"]), call.source)
+        let tags = call.tags
+        let passing = Passing(call.query["passing"])
+        let source = call.source
         let peer = call.query["peer"] ?? ""
         let namesGroup = call.release.has(.samenessGroups) && call.namesSamenessGroup
-        if namesGroup && !peer.isEmpty { throw .badRequest("peer-name and sameness-group are mutually exclusive") }
+
+        if namesGroup && !peer.isEmpty {
+            throw .badRequest("peer-name and sameness-group are mutually exclusive")
+        }
+
         let name = try call.name(orRefuse: "Missing service name")
-        if passing == .invalid && call.release.has(.passingAtServers) { throw .badRequest(invalidPassing) }
+        if passing == .invalid && call.release.has(.passingAtServers) {
+            throw .badRequest(invalidPassing)
+        }
+
         let merges = call.query.has("merge-central-config")
-        var read = Read(options: options, showsConsistency: true, hasStableBody: true, cacheType: "health-services")
-        if options.blocks || options.useCache, which != .ingress, !call.isNearNode, !merges, !namesGroup,
+        var read = Read(
+            options: options,
+            showsConsistency: true,
+            hasStableBody: true,
+            cacheType: "health-services"
+        )
+
+        if options.blocks || options.useCache,
+            which != .ingress,
+            !call.isNearNode,
+            !merges,
+            !namesGroup,
             call.agent.configuration.agent.useStreamingBackend
         {
             var parameters = [which.rawValue, name.lowercased(), peer, options.filter, passing.rawValue]
@@ -73,6 +113,7 @@ enum HealthEndpoint: Endpoint {
                 _ = try filters(options, meta, isStreamed: true)
             }
         }
+
         let earlier = EarlierResult<[UInt8]>([])
         return .read(read) { (view) throws(ConsulError) in
             // Consul's streaming backend does not check if the token may read the service whose proxies or gateways
@@ -81,11 +122,20 @@ enum HealthEndpoint: Endpoint {
             guard which == .instances || view.isStreamed || authorizer.mayRead(service: name, ofPeer: peer) else {
                 throw .permissionDenied
             }
+
             let filters = try filters(options, meta, isStreamed: view.isStreamed)
             if namesGroup, view.understands(.samenessGroups) {
                 throw .internal("sameness groups are not supported in consul CE")
             }
-            var found = view.store.instances(which, of: name, ofPeer: peer, tags: tags, watch: &view.watch)
+
+            var found = view.store.instances(
+                which,
+                of: name,
+                ofPeer: peer,
+                tags: tags,
+                watch: &view.watch
+            )
+
             if view.isStreamed {
                 let catalog = view.store.catalog(ofPeer: peer, watch: &view.watch)
                 found.index = max(found.index, catalog.indexes.stream(of: name))
@@ -93,30 +143,49 @@ enum HealthEndpoint: Endpoint {
             } else if !meta.isEmpty {
                 found.value.removeAll { !($0.node.value.meta?.satisfies(meta) ?? false) }
             }
-            if merges { found = try view.merged(found) }
+
+            if merges {
+                found = try view.merged(found)
+            }
+
             let isStreamed = view.isStreamed
             let isFirst = passing == .passing && view.store.release.has(.passingAtServers)
             let visible = try view.visible(found.value) { instances in
-                let rest = filters.reduce(instances) { rest, filter in rest.filter { filter.matches($0.value) } }
+                let rest = filters.reduce(instances) { rest, filter in
+                    rest.filter { filter.matches($0.value) }
+                }
                 return !isFirst ? rest : isStreamed ? rest.filter(\.isPassing) : passingOnly(rest)
             }
+
             let seen = view.sorted(visible, byDistanceFrom: source) { $0.node.value.name }
             var reply = Self.reply(seen, passing, index: found.index)
-            if merges { reply.finding = view.finding(ofMerged: found.value, after: earlier) }
+            if merges {
+                reply.finding = view.finding(ofMerged: found.value, after: earlier)
+            }
+
             reply.lookup = ServiceLookup(
-                withHealth: true, kind: which, service: name, tags: tags ?? [], isFound: !seen.elements.isEmpty)
+                withHealth: true,
+                kind: which,
+                service: name,
+                tags: tags ?? [],
+                isFound: !seen.elements.isEmpty
+            )
+
             return reply
         }
     }
 
     /// Returns the filters for instances. The streaming backend makes one of each `?node-meta` as well, so it finds
     /// parts of values, too, and refuses some keys (`consul agent/rpcclient/health newFilterEvaluator`).
-    private static func filters(_ options: QueryOptions, _ meta: [(key: String, value: String)], isStreamed: Bool)
-        throws(ConsulError) -> [CompiledFilter]
-    {
+    private static func filters(
+        _ options: QueryOptions,
+        _ meta: [(key: String, value: String)],
+        isStreamed: Bool
+    ) throws(ConsulError) -> [CompiledFilter] {
         guard isStreamed else {
             return try CompiledFilter.compile(options, for: CheckServiceNode.self).map { [$0] } ?? []
         }
+
         let schema = CheckServiceNode.filterSchema
         let texts = [options.filter].filter { !$0.isEmpty } + meta.map { "\"\($0.value)\" in Node.Meta.\($0.key)" }
         return try texts.map { (text) throws(ConsulError) in
@@ -124,11 +193,18 @@ enum HealthEndpoint: Endpoint {
         }
     }
 
-    private static func reply(_ seen: Visible<InstanceHealth>, _ passing: Passing, index: UInt64) -> Reply {
+    private static func reply(
+        _ seen: Visible<InstanceHealth>,
+        _ passing: Passing,
+        index: UInt64
+    ) -> Reply {
         switch passing {
-        case .all: .json(seen, index: index)
-        case .passing: .json(Visible(elements: passingOnly(seen.elements), hidesSome: seen.hidesSome), index: index)
-        case .invalid: Reply(.badRequest, body: .text(invalidPassing), index: index)
+        case .all:
+            .json(seen, index: index)
+        case .passing:
+            .json(Visible(elements: passingOnly(seen.elements), hidesSome: seen.hidesSome), index: index)
+        case .invalid:
+            Reply(.badRequest, body: .text(invalidPassing), index: index)
         }
     }
 
@@ -147,6 +223,7 @@ enum HealthEndpoint: Endpoint {
     /// As in Consul, the last instance takes the place of each one that is removed.
     private static func passingOnly(_ instances: [InstanceHealth]) -> [InstanceHealth] {
         guard !instances.allSatisfy(\.isPassing) else { return instances }
+
         var left = instances
         var position = 0
         while position < left.count {
@@ -157,6 +234,7 @@ enum HealthEndpoint: Endpoint {
                 left.removeLast()
             }
         }
+
         return left
     }
 }

@@ -22,6 +22,7 @@ extension BuiltInFile {
         response.headers.add(.contentType, contentType)
         response.headers.add(.contentSecurityPolicy, Self.policy)
         response.headers.add(.contentTypeOptions, "nosniff")
+
         // Another version of fake-consul may run at this address tomorrow.
         response.headers.add(.cacheControl, "no-cache")
         response.body = content
@@ -42,38 +43,62 @@ extension BuiltInFile {
 enum IndexPage {
     static func response(for request: Request, at agent: Agent) -> Response {
         var response = Response()
-        for (name, value) in agent.requests.responseHeaders { response.headers[name] = value }
-        if agent.configuration.ui.isEnabled, let page = uiPage(for: request, at: agent, in: response) { return page }
+        for (name, value) in agent.requests.responseHeaders {
+            response.headers[name] = value
+        }
+
+        if agent.configuration.ui.isEnabled, let page = uiPage(for: request, at: agent, in: response) {
+            return page
+        }
+
         guard request.path == [UInt8(ascii: "/")] else {
             response.status = .notFound
             // Consul's experimental v2 API. Without its types, it has no paths.
-            if agent.identity.release.has(.resourceCommands), request.path.starts(with: Array("/api/".utf8)) {
+            if agent.identity.release.has(.resourceCommands),
+                request.path.starts(with: Array("/api/".utf8))
+            {
                 return text("404 page not found\n", in: response)
             }
+
             return text(
                 String(decoding: request.path, as: UTF8.self).contains("/v1/")
                     ? "Invalid URL path: not a recognized HTTP API endpoint\n"
                     : "Invalid URL path: if attempting to use the HTTP API, ensure the path starts with '/v1/'\n",
-                in: response)
+                in: response
+            )
         }
         guard agent.configuration.ui.isEnabled else {
             return text(
                 "Consul Agent: UI disabled. To enable, set ui_config.enabled=true in the agent configuration and restart.",
-                in: response)
+                in: response
+            )
         }
+
         var redirect = Redirect.response(to: agent.configuration.ui.contentPath, for: request.method)
-        for field in response.headers.fields { redirect.headers.add(field.name, field.value) }
+        for field in response.headers.fields {
+            redirect.headers.add(field.name, field.value)
+        }
+
         return redirect
     }
 
-    private static func uiPage(for request: Request, at agent: Agent, in response: Response) -> Response? {
+    private static func uiPage(
+        for request: Request,
+        at agent: Agent,
+        in response: Response
+    ) -> Response? {
         let root = Array(agent.configuration.ui.contentPath.utf8)
         if request.path == root.dropLast() {
             return Redirect.ofMux(to: agent.configuration.ui.contentPath, for: request, at: agent)
         }
+
         guard request.path.starts(with: root) else { return nil }
+
         var page = BuiltInFile.ui(String(decoding: request.path, as: UTF8.self))?.response ?? Response()
-        for field in response.headers.fields { page.headers.add(field.name, field.value) }
+        for field in response.headers.fields {
+            page.headers.add(field.name, field.value)
+        }
+
         return page
     }
 

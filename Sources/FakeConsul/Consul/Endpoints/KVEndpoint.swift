@@ -2,7 +2,9 @@
 
 /// The KV store (`consul agent/kvs_endpoint.go`, `agent/consul/kvs_endpoint.go`).
 enum KVEndpoint: Endpoint {
-    static let routes = [Route("/v1/kv/", (.get, checked(read)), (.put, checked(put)), (.delete, checked(delete)))]
+    static let routes = [
+        Route("/v1/kv/", (.get, checked(read)), (.put, checked(put)), (.delete, checked(delete)))
+    ]
 
     private static func checked(
         _ handle: @escaping @Sendable (Call, KVKey, QueryOptions) throws(ConsulError) -> Operation
@@ -14,7 +16,11 @@ enum KVEndpoint: Endpoint {
             guard !key.isEmpty, let refusal = KVKeyRules.refusal(of: key, at: call.agent) else {
                 return try handle(call, KVKey(key), options)
             }
-            if !call.agent.configuration.http.disableKVKeyValidation { throw .internal(refusal) }
+
+            if !call.agent.configuration.http.disableKVKeyValidation {
+                throw .internal(refusal)
+            }
+
             let advice = "Consider enabling key validation for security."
             return .warned("KV key validation bypassed: \(refusal). \(advice)") { () throws(ConsulError) in
                 try handle(call, KVKey(key), options)
@@ -24,16 +30,23 @@ enum KVEndpoint: Endpoint {
 
     // MARK: Reading
 
-    private static func read(_ call: Call, _ key: KVKey, _ options: QueryOptions) throws(ConsulError) -> Operation {
+    private static func read(
+        _ call: Call,
+        _ key: KVKey,
+        _ options: QueryOptions
+    ) throws(ConsulError) -> Operation {
         if call.query.has("keys") {
             try call.refuseNamespaces()
             return .read(keys(below: key, separator: separator(call), options))
         }
+
         if call.query.has("recurse") {
             try call.refuseNamespaces()
             return .read(list(key, options))
         }
+
         guard !key.isEmpty else { throw .missingKeyName }
+
         try call.refuseNamespaces()
         let plainText = call.release.has(.charset) ? "text/plain; charset=utf-8" : "text/plain"
         return .read(get(key, rawAs: call.query.has("raw") ? plainText : nil, options))
@@ -44,8 +57,14 @@ enum KVEndpoint: Endpoint {
             let authorizer = try view.initialAuthorizer()
             let found = view.store.kv.get(key, watch: &view.watch)
             try authorizer.require(.read, .key(key))
-            guard let pair = found else { return Reply(.notFound, index: view.store.kv.maxIndex, finding: .notFound) }
-            if let contentType { return rawReply(pair, contentType) }
+            guard let pair = found else {
+                return Reply(.notFound, index: view.store.kv.maxIndex, finding: .notFound)
+            }
+
+            if let contentType {
+                return rawReply(pair, contentType)
+            }
+
             return .json(index: pair.modifyIndex) { json in json.array { pair.write(to: &$0) } }
         }
     }
@@ -67,12 +86,19 @@ enum KVEndpoint: Endpoint {
             let pairs = view.store.kv.pairs
             guard isAll else {
                 let found = try view.visibleFromStart(pairs.entries(withPrefix: prefix).map(\.value))
-                if found.elements.isEmpty { return Reply(.notFound, index: index).filtered(found.hidesSome) }
+                if found.elements.isEmpty {
+                    return Reply(.notFound, index: index).filtered(found.hidesSome)
+                }
                 return .json(found, index: index)
             }
             guard pairs.containsKey(withPrefix: prefix) else { return Reply(.notFound, index: index) }
+
             return .json(index: index) { json in
-                json.array { json in for (_, pair) in pairs.entries(withPrefix: prefix) { pair.write(to: &json) } }
+                json.array { json in
+                    for (_, pair) in pairs.entries(withPrefix: prefix) {
+                        pair.write(to: &json)
+                    }
+                }
             }
         }
     }
@@ -87,17 +113,30 @@ enum KVEndpoint: Endpoint {
                 if found.elements.isEmpty && !prefix.isEmpty {
                     return Reply(.notFound, index: index).filtered(found.hidesSome)
                 }
-                let names = KVTable.names(of: found.elements.map(\.key), behind: prefix, separator: separator)
+
+                let names = KVTable.names(
+                    of: found.elements.map(\.key),
+                    behind: prefix,
+                    separator: separator
+                )
+
                 return .json(index: index) { json in
-                    json.array { json in for name in names { json.string(utf8: name.bytes) } }
+                    json.array { json in
+                        for name in names {
+                            json.string(utf8: name.bytes)
+                        }
+                    }
                 }.filtered(found.hidesSome)
             }
             guard prefix.isEmpty || kv.pairs.containsKey(withPrefix: prefix) else {
                 return Reply(.notFound, index: index)
             }
+
             return .json(index: index) { json in
                 json.array { json in
-                    for key in kv.keys(withPrefix: prefix, separator: separator) { json.string(utf8: key.bytes) }
+                    for key in kv.keys(withPrefix: prefix, separator: separator) {
+                        json.string(utf8: key.bytes)
+                    }
                 }
             }
         }
@@ -106,7 +145,9 @@ enum KVEndpoint: Endpoint {
     /// Returns true without ACLs. Throws if the token may not list the keys (`acl.enable_key_list_policy`).
     private static func listsAll(_ prefix: KVKey, in view: inout ReadView) throws(ConsulError) -> Bool {
         let authorizer = try view.initialAuthorizer()
-        if view.agent.configuration.acl.enableKeyListPolicy { try authorizer.require(.list, .keyPrefix(prefix)) }
+        if view.agent.configuration.acl.enableKeyListPolicy {
+            try authorizer.require(.list, .keyPrefix(prefix))
+        }
         return authorizer.isUnrestricted
     }
 
@@ -117,34 +158,54 @@ enum KVEndpoint: Endpoint {
 
     // MARK: Writing
 
-    private static func put(_ call: Call, _ key: KVKey, _ options: QueryOptions) throws(ConsulError) -> Operation {
+    private static func put(
+        _ call: Call,
+        _ key: KVKey,
+        _ options: QueryOptions
+    ) throws(ConsulError) -> Operation {
         try call.refuseNamespaces()
         guard !key.isEmpty else { throw .missingKeyName }
+
         try refuseConflict(of: ["cas", "acquire", "release"], in: call)
         var pair = KVPair(key: key)
         pair.flags = try call.unsigned("flags") ?? 0
         let modifyIndex = try call.unsigned("cas")
         try refuseLargeBody(call)
         pair.value = call.request.body
+
         if let session = call.query["release"] {
             pair.session = session
             return write("unlock", pair, call)
         }
+
         if let session = call.query["acquire"] {
             pair.session = session
             return write("lock", pair, call)
         }
+
         guard let modifyIndex else { return write("set", pair, call) }
+
         pair.modifyIndex = modifyIndex
         return write("cas", pair, call)
     }
 
-    private static func delete(_ call: Call, _ key: KVKey, _ options: QueryOptions) throws(ConsulError) -> Operation {
+    private static func delete(
+        _ call: Call,
+        _ key: KVKey,
+        _ options: QueryOptions
+    ) throws(ConsulError) -> Operation {
         try call.refuseNamespaces()
         try refuseConflict(of: ["recurse", "cas"], in: call)
-        if call.query.has("recurse") { return write("delete-tree", KVPair(key: key), call) }
+
+        if call.query.has("recurse") {
+            return write("delete-tree", KVPair(key: key), call)
+        }
+
         guard !key.isEmpty else { throw .missingKeyName }
-        guard let modifyIndex = try call.unsigned("cas") else { return write("delete", KVPair(key: key), call) }
+        guard let modifyIndex = try call.unsigned("cas") else {
+            return write("delete", KVPair(key: key), call)
+        }
+
         return write("delete-cas", KVPair(key: key, modifyIndex: modifyIndex), call)
     }
 
@@ -156,6 +217,7 @@ enum KVEndpoint: Endpoint {
             if verb == "lock", view.store.kv.lockDelays.end(for: pair.key, at: view.now) != nil {
                 return .reply(.bool(false))
             }
+
             return .propose(.kv(verb, pair)) { (result) throws(ConsulError) in
                 try result.throwRefusal("raft apply failed: ")
                 return .bool(result.isAccepted)
@@ -175,20 +237,34 @@ enum KVEndpoint: Endpoint {
         let limit = call.agent.configuration.limits.kvMaxValueSize
         let length = call.request.contentLength
         try refuse(
-            if: length > limit, .bodyTooLarge(length: length, limit: limit, setting: "kv_max_value_size", call.release))
+            if: length > limit,
+            .bodyTooLarge(length: length, limit: limit, setting: "kv_max_value_size", call.release)
+        )
+
         // Consul accepts one byte more in a chunked body.
-        if call.request.body.count > limit + 1 && call.release.has(.chunkedLimits) { throw .bodyTooLarge(limit: limit) }
-        if let fault = call.request.bodyFault { throw .internal(fault.goText) }
+        if call.request.body.count > limit + 1 && call.release.has(.chunkedLimits) {
+            throw .bodyTooLarge(limit: limit)
+        }
+        if let fault = call.request.bodyFault {
+            throw .internal(fault.goText)
+        }
     }
 }
 
 extension ConsulError {
     static let missingKeyName = ConsulError(.badRequest, "Missing key name")
 
-    static func bodyTooLarge(length: Int, limit: Int, setting: String, _ release: ConsulRelease) -> ConsulError {
+    static func bodyTooLarge(
+        length: Int,
+        limit: Int,
+        setting: String,
+        _ release: ConsulRelease
+    ) -> ConsulError {
         let page = page(ofSetting: setting, release)
         return ConsulError(
-            .payloadTooLarge, "Request body(\(length) bytes) too large, max size: \(limit) bytes. See \(page).")
+            .payloadTooLarge,
+            "Request body(\(length) bytes) too large, max size: \(limit) bytes. See \(page)."
+        )
     }
 
     /// The error for a body whose length the client didn't say, or that no setting limits.
@@ -206,23 +282,42 @@ extension ConsulError {
 enum KVKeyRules {
     static func refusal(of key: [UInt8], at agent: Agent) -> String? {
         let release = agent.identity.release
-        if release.has(.keyChecks) { return refusal(of: key, release) }
+        if release.has(.keyChecks) {
+            return refusal(of: key, release)
+        }
+
         guard release.has(.keyFormat), !agent.requests.disablesUnprintableFilter else { return nil }
-        if key.allSatisfy({ $0.isASCIILetter || $0.isASCIIDigit || ",_./-?&=".utf8.contains($0) }) { return nil }
+
+        if key.allSatisfy({ $0.isASCIILetter || $0.isASCIIDigit || ",_./-?&=".utf8.contains($0) }) {
+            return nil
+        }
+
         return #"invalid key name, keys should respect the "^[a-zA-Z0-9,_./\\-?&=]+$" format"#
     }
 
     static func refusal(of key: [UInt8], _ release: ConsulRelease) -> String? {
-        let (space, slash) = (UInt8(ascii: " "), UInt8(ascii: "/"))
+        let space = UInt8(ascii: " ")
+        let slash = UInt8(ascii: "/")
         let spaces = "invalid key name, leading/trailing spaces are not allowed"
         let traversal = "invalid key name, path traversal is not allowed"
-        if key.first == slash && release.has(.keysWithoutSlash) { return "invalid key name, must not begin with '/'" }
-        if key.first == space || key.last == space { return spaces }
+
+        if key.first == slash && release.has(.keysWithoutSlash) {
+            return "invalid key name, must not begin with '/'"
+        }
+        if key.first == space || key.last == space {
+            return spaces
+        }
         if hasTwoDots(key), key.split(separator: slash).contains(where: { $0.elementsEqual("..".utf8) }) {
             return traversal
         }
+
         // The key may be escaped twice.
-        guard key.contains(UInt8(ascii: "%")), let decoded = PercentEncoding.decodePath(key) else { return nil }
+        guard key.contains(UInt8(ascii: "%")),
+            let decoded = PercentEncoding.decodePath(key)
+        else {
+            return nil
+        }
+
         return hasTwoDots(decoded) ? traversal : decoded.contains(space) ? spaces : nil
     }
 

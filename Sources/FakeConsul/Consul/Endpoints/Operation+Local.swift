@@ -3,7 +3,8 @@
 extension Operation {
     /// Reads the agent's services and checks. The permission is checked before any wait.
     static func local(
-        as token: String, requiring need: Need? = nil,
+        as token: String,
+        requiring need: Need? = nil,
         _ run: @escaping (AgentView, Authorizer) throws(ConsulError) -> Reply
     ) -> Operation {
         .local(as: token, isRead: true) { (view) throws(ConsulError) in
@@ -14,7 +15,8 @@ extension Operation {
 
     /// Changes the agent's services and checks. Answers after the sync with the catalog, even if that failed.
     static func changingLocal(
-        as token: String, requiring need: Need? = nil,
+        as token: String,
+        requiring need: Need? = nil,
         validating validate: @escaping () throws(ConsulError) -> Void = {},
         _ change: @escaping (AgentView, Authorizer) throws(ConsulError) -> Void
     ) -> Operation {
@@ -33,15 +35,22 @@ struct Need {
     let access: ACLAccess
     let resource: ACLResource
 
-    init(_ access: ACLAccess, _ resource: ACLResource) { (self.access, self.resource) = (access, resource) }
+    init(_ access: ACLAccess, _ resource: ACLResource) {
+        self.access = access
+        self.resource = resource
+    }
 
-    static func agent(_ access: ACLAccess, of call: Call) -> Need { Need(access, .agent(call.agent.identity.nodeName)) }
+    static func agent(_ access: ACLAccess, of call: Call) -> Need {
+        Need(access, .agent(call.agent.identity.nodeName))
+    }
 }
 
 extension AgentView {
     func authorizer(with need: Need?) throws(ConsulError) -> Authorizer {
         let authorizer = try authorizer()
-        if let need { try authorizer.require(need.access, need.resource) }
+        if let need {
+            try authorizer.require(need.access, need.resource)
+        }
         return authorizer
     }
 

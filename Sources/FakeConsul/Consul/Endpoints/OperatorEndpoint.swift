@@ -7,7 +7,8 @@ enum OperatorEndpoint: Endpoint {
         Route("/v1/operator/raft/transfer-leader", (.post, transferLeader)),
         Route("/v1/operator/raft/peer", (.delete, removePeer)),
         Route("/v1/operator/autopilot/configuration", (.get, configuration), (.put, configure)),
-        Route("/v1/operator/autopilot/health", (.get, health)), Route("/v1/operator/autopilot/state", (.get, state)),
+        Route("/v1/operator/autopilot/health", (.get, health)),
+        Route("/v1/operator/autopilot/state", (.get, state)),
         Route("/v1/operator/utilization", (.get, utilization)).since(.utilization),
         Route("/v1/internal/rpc/methods", (.get, rpcMethods)).since(.rpcMethods),
     ]
@@ -42,8 +43,11 @@ enum OperatorEndpoint: Endpoint {
                 if let target, !cluster.knowsServer(target, leader) {
                     return done(.failure(.internal("Could not find address for server id \(target)")))
                 }
+
                 cluster.transferLeadership(from: leader, to: target.map { ServerID($0) }) { error in
-                    if let error { return done(.failure(.internal(error.message))) }
+                    if let error {
+                        return done(.failure(.internal(error.message)))
+                    }
                     done(.success(.json(["Success": true])))
                 }
             }
@@ -51,11 +55,15 @@ enum OperatorEndpoint: Endpoint {
     }
 
     private static func removePeer(_ call: Call) throws(ConsulError) -> Operation {
-        let (id, address) = (call.query["id"], call.query["address"])
+        let id = call.query["id"]
+        let address = call.query["address"]
         if id == nil && address == nil {
             throw .badRequest("Must specify either ?id with the server's ID or ?address with IP:port of peer to remove")
         }
-        if id != nil && address != nil { throw .badRequest("Must specify only one of ?id or ?address") }
+        if id != nil && address != nil {
+            throw .badRequest("Must specify only one of ?id or ?address")
+        }
+
         return call.write { (view) throws(ConsulError) in
             try view.authorizer().require(.write, .operator)
             return .perform { cluster, leader, done in
@@ -65,6 +73,7 @@ enum OperatorEndpoint: Endpoint {
                     let what = id.map { "id \(GoQuote.quote($0))" } ?? "address \(GoQuote.quote(address ?? ""))"
                     return done(.failure(.internal("\(what) was not found in the Raft configuration")))
                 }
+
                 cluster.removeFromGroup(found.id, by: leader) { error in
                     done(error.map { .failure($0) } ?? .success(.empty))
                 }
@@ -88,12 +97,16 @@ enum OperatorEndpoint: Endpoint {
             .badRequest("Error parsing autopilot config: " + $0)
         }
         var isConditional = false
+
         do {
             if let modifyIndex = try call.unsigned("cas") {
                 isConditional = true
                 configuration.modifyIndex = modifyIndex
             }
-        } catch { throw .badRequest("Error parsing cas value: " + error.message) }
+        } catch {
+            throw .badRequest("Error parsing cas value: " + error.message)
+        }
+
         return call.write { (view) throws(ConsulError) in
             try view.authorizer().require(.write, .operator)
             return .propose(.autopilot(configuration, isConditional: isConditional)) { .bool($0.isAccepted) }
@@ -104,7 +117,11 @@ enum OperatorEndpoint: Endpoint {
         try read(call) { view in
             let state = view.cluster.autopilotState(of: view.server)
             var reply = Reply.json { state.writeHealth(to: &$0) }
-            if !state.isHealthy { (reply.status, reply.metaHeaders) = (.tooManyRequests, .late) }
+            if !state.isHealthy {
+                reply.status = .tooManyRequests
+                reply.metaHeaders = .late
+            }
+
             return reply
         }
     }
@@ -121,8 +138,11 @@ enum OperatorEndpoint: Endpoint {
     private static func read(_ call: Call, _ run: @escaping Read.Run) throws(ConsulError) -> Operation {
         let asked = try call.queryOptions()
         let options = QueryOptions(
-            datacenter: asked.datacenter, token: asked.token,
-            consistency: asked.consistency == .stale ? .stale : .default)
+            datacenter: asked.datacenter,
+            token: asked.token,
+            consistency: asked.consistency == .stale ? .stale : .default
+        )
+
         return .read(Read(options: options, isPlain: true)) { (view) throws(ConsulError) in
             try view.authorizer().require(.read, .operator)
             return try run(&view)
@@ -134,6 +154,7 @@ extension Cluster {
     /// The members of the Raft group as operators see them (`structs.RaftServer`). Gossip may not know them all.
     func groupMembers(seenBy server: Server) -> [JSONMembers] {
         guard let agent = agentsByServerID[server.id].map({ agents[$0] }) else { return [] }
+
         let group = server.raft.membership.latest
         let state = autopilotState(of: server)
         let leader = server.raft.leader.flatMap { group.server($0)?.address }
@@ -142,11 +163,15 @@ extension Cluster {
                 peer.identity.datacenter == agent.identity.datacenter && peer.identity.serverAddress == member.address
                     && memberStatus(of: peer, seenBy: agent) != .none
             }
+
             // A new server may have the address of a dead one.
             let peer = owners.first { memberStatus(of: $0, seenBy: agent) == .alive } ?? owners.first
             return [
-                "ID": member.id.name, "Node": peer?.identity.nodeName ?? "(unknown)", "Address": member.address,
-                "Leader": member.address == leader, "ProtocolVersion": peer == nil ? "unknown" : "3",
+                "ID": member.id.name,
+                "Node": peer?.identity.nodeName ?? "(unknown)",
+                "Address": member.address,
+                "Leader": member.address == leader,
+                "ProtocolVersion": peer == nil ? "unknown" : "3",
                 "Voter": member.suffrage == .voter,
                 // As of autopilot's last health check; 0 if it does not know the server yet.
                 "LastIndex": state.server(member.id)?.statistics.lastIndex ?? 0,
@@ -171,11 +196,16 @@ enum OperatorUsageEndpoint: Endpoint {
         try call.refuseNamespaces()
         var options = try call.queryOptions()
         options.datacenter = call.agent.identity.datacenter
-        var read = Read(options: options, showsConsistency: true, stampsErrors: true, needsNoLeader: true) {
-            [options] (view) throws(ConsulError) in
+        var read = Read(
+            options: options,
+            showsConsistency: true,
+            stampsErrors: true,
+            needsNoLeader: true
+        ) { [options] (view) throws(ConsulError) in
             try view.initialAuthorizer().require(.read, .operator)
             return reply(view.store.catalog.usage(watch: &view.watch), options, others: [:], view)
         }
+
         if call.query.has("global") {
             read.perform = { [options] view, done in
                 var found: SortedMap<ServiceUsage> = [:]
@@ -188,8 +218,11 @@ enum OperatorUsageEndpoint: Endpoint {
                         usage = view.store.catalog.usage(watch: &view.watch).value
                         return .empty
                     }
+
                     view.cluster.request(.read(read), from: view.agent, "usage") { outcome in
-                        if case .success = outcome { found[datacenter] = usage }
+                        if case .success = outcome {
+                            found[datacenter] = usage
+                        }
                         next(false)
                     }
                 } then: {
@@ -198,19 +231,30 @@ enum OperatorUsageEndpoint: Endpoint {
                         try view.authorizer().require(.read, .operator)
                         let own = view.store.catalog.usage(watch: &view.watch)
                         done(.success(reply(own, options, others: found, view)))
-                    } catch { done(.failure(error)) }
+                    } catch {
+                        done(.failure(error))
+                    }
                 }
             }
         }
+
         return .read(read)
     }
 
     private static func reply(
-        _ own: CatalogResult<ServiceUsage>, _ options: QueryOptions, others: SortedMap<ServiceUsage>, _ view: ReadView
+        _ own: CatalogResult<ServiceUsage>,
+        _ options: QueryOptions,
+        others: SortedMap<ServiceUsage>,
+        _ view: ReadView
     ) -> Reply {
         var all = others
         all[view.agent.identity.datacenter] = own.value
-        let meta = queryMeta(view.contact, index: max(1, own.index), consistency: options.consistency.name)
+        let meta = queryMeta(
+            view.contact,
+            index: max(1, own.index),
+            consistency: options.consistency.name
+        )
+
         return .json(index: own.index) { json in
             json.object { json in
                 json.member("Usage", all)
@@ -222,7 +266,10 @@ enum OperatorUsageEndpoint: Endpoint {
 
 /// The Raft group, as one server knows it, even without a leader (`consul agent/status_endpoint.go`).
 enum StatusEndpoint: Endpoint {
-    static let routes = [Route("/v1/status/leader", (.get, leader)), Route("/v1/status/peers", (.get, peers))]
+    static let routes = [
+        Route("/v1/status/leader", (.get, leader)),
+        Route("/v1/status/peers", (.get, peers)),
+    ]
 
     private static func leader(_ call: Call) throws(ConsulError) -> Operation {
         try ask(call) { raft in
@@ -238,10 +285,13 @@ enum StatusEndpoint: Endpoint {
         }
     }
 
-    private static func ask(_ call: Call, _ answer: @escaping (RaftNode<Command>) -> Reply) throws(ConsulError)
-        -> Operation
-    {
+    private static func ask(
+        _ call: Call,
+        _ answer: @escaping (RaftNode<Command>) -> Reply
+    ) throws(ConsulError) -> Operation {
         let options = QueryOptions(datacenter: try call.queryOptions().datacenter)
-        return .read(Read(options: options, needsNoLeader: true, isPlain: true)) { view in answer(view.server.raft) }
+        return .read(Read(options: options, needsNoLeader: true, isPlain: true)) { view in
+            answer(view.server.raft)
+        }
     }
 }

@@ -4,10 +4,12 @@
 enum OperatorKeyringEndpoint: Endpoint {
     static let routes = [
         Route(
-            "/v1/operator/keyring", (.get, list),
+            "/v1/operator/keyring",
+            (.get, list),
             (.post, { (call) throws(ConsulError) in try change(call) { .install($0) } }),
             (.put, { (call) throws(ConsulError) in try change(call) { .use($0) } }),
-            (.delete, { (call) throws(ConsulError) in try change(call) { .remove($0) } }))
+            (.delete, { (call) throws(ConsulError) in try change(call) { .remove($0) } })
+        )
     ]
 
     @Sendable private static func list(_ call: Call) throws(ConsulError) -> Operation {
@@ -16,18 +18,21 @@ enum OperatorKeyringEndpoint: Endpoint {
         return ask(call, onlyLocal: isLocal) { .list }
     }
 
-    private static func change(_ call: Call, _ operation: @escaping ([UInt8]) -> KeyringOperation) throws(ConsulError)
-        -> Operation
-    {
+    private static func change(
+        _ call: Call,
+        _ operation: @escaping ([UInt8]) -> KeyringOperation
+    ) throws(ConsulError) -> Operation {
         let key = try call.decode(.plain("agent.keyringArgs")) { object in
             _ = (object.string("Token"), object.bool("LocalOnly"))
             _ = object.integer("RelayFactor", as: UInt8.self, type: "uint8")
             return object.string("Key")
         }
+
         try checkParameters(of: call)
         if try localOnly(call) {
             throw .badRequest("Invalid use of local-only: local-only can only be set for list requests")
         }
+
         return ask(call, onlyLocal: false) { () throws(FormatError) -> KeyringOperation in
             let bytes = try Base64.standard.decode(key)
             return operation(bytes)
@@ -38,7 +43,9 @@ enum OperatorKeyringEndpoint: Endpoint {
         guard let text = call.nonEmpty(call.query["relay-factor"]) else { return }
         let factor = try attempt(GoNumber.atoi(text)) { .badRequest("Error parsing relay factor: " + $0) }
         try refuse(
-            if: !(0...5).contains(factor), .badRequest("Invalid relay-factor: Relay factor must be in range: [0, 5]"))
+            if: !(0...5).contains(factor),
+            .badRequest("Invalid relay-factor: Relay factor must be in range: [0, 5]")
+        )
     }
 
     private static func localOnly(_ call: Call) throws(ConsulError) -> Bool {
@@ -48,7 +55,9 @@ enum OperatorKeyringEndpoint: Endpoint {
 
     /// Asks a server about its own pools, and then a server of each other datacenter about its LAN pool.
     private static func ask(
-        _ call: Call, onlyLocal: Bool, _ operation: @escaping () throws(FormatError) -> KeyringOperation
+        _ call: Call,
+        onlyLocal: Bool,
+        _ operation: @escaping () throws(FormatError) -> KeyringOperation
     ) -> Operation {
         let isList = call.request.method == .get
         let options = QueryOptions(datacenter: call.agent.identity.datacenter, token: call.token)
@@ -62,10 +71,14 @@ enum OperatorKeyringEndpoint: Endpoint {
                 }
             }
         }
+
         return .read(read)
     }
 
-    private static func reply(_ responses: [KeyringResponse], isList: Bool) -> Result<Reply, ConsulError> {
+    private static func reply(
+        _ responses: [KeyringResponse],
+        isList: Bool
+    ) -> Result<Reply, ConsulError> {
         let problems = responses.flatMap(\.problems)
         guard problems.isEmpty else { return .failure(.internal(GoMultiError.text(problems))) }
         return .success(isList ? .json(responses) : .empty)
@@ -79,9 +92,14 @@ private struct Asking {
 
     typealias Outcome = Result<[KeyringResponse], ConsulError>
 
-    func ask(_ view: ReadView, onlyLAN: Bool, then proceed: @escaping ([KeyringResponse]) -> Void) throws(ConsulError) {
+    func ask(
+        _ view: ReadView,
+        onlyLAN: Bool,
+        then proceed: @escaping ([KeyringResponse]) -> Void
+    ) throws(ConsulError) {
         var view = view
         try view.authorizer().require(isList ? .read : .write, .keyring)
+
         do throws(FormatError) {
             let asked = try operation()
             view.cluster.askKeyrings(asked, by: view.agent, onlyLAN: onlyLAN, then: proceed)
@@ -95,7 +113,9 @@ private struct Asking {
     }
 
     func askOthers(
-        _ datacenters: [String], from view: ReadView, _ own: [KeyringResponse],
+        _ datacenters: [String],
+        from view: ReadView,
+        _ own: [KeyringResponse],
         then proceed: @escaping (Outcome) -> Void
     ) {
         var outcome = Outcome.success(own)
@@ -109,9 +129,14 @@ private struct Asking {
                     done(.success(.empty))
                 }
             }
+
             view.cluster.request(.read(read), from: view.agent, "keyring") { answer in
                 outcome = outcome.flatMap { found in answer.map { _ in found + theirs } }
-                if case .failure = outcome { next(true) } else { next(false) }
+                if case .failure = outcome {
+                    next(true)
+                } else {
+                    next(false)
+                }
             }
         } then: {
             proceed(outcome)

@@ -5,8 +5,12 @@ enum PreparedQueryChange {
     static func create(_ call: Call) throws(ConsulError) -> Operation {
         // Consul's handler panics if the body is null.
         guard let query = try decode(call) else { return .hangUp }
+
         return call.write(.preparedQuery, ["apply"]) { (view) throws(ConsulError) in
-            guard query.id.isEmpty else { throw .internal("ID must be empty when creating a new prepared query") }
+            guard query.id.isEmpty else {
+                throw .internal("ID must be empty when creating a new prepared query")
+            }
+
             var query = query
             query.id = view.newID { (try? $0.preparedQueries.get($1)) != nil }
             try allow(query, try view.authorizer())
@@ -39,17 +43,26 @@ enum PreparedQueryChange {
     }
 
     private static func decode(_ call: Call) throws(ConsulError) -> PreparedQuery? {
-        if let fault = call.request.bodyFault { throw Call.undecodable(fault.goText) }
-        if let document = try? JSONParser.parse(call.request.body), case .null = document { return nil }
+        if let fault = call.request.bodyFault {
+            throw Call.undecodable(fault.goText)
+        }
+        if let document = try? JSONParser.parse(call.request.body), case .null = document {
+            return nil
+        }
+
         return try call.decode(PreparedQuery.shape) { PreparedQuery(&$0) }
     }
 
     private static func allow(_ query: PreparedQuery, _ authorizer: Authorizer) throws(ConsulError) {
-        if let name = query.aclName { try authorizer.require(.write, .query(name)) }
+        if let name = query.aclName {
+            try authorizer.require(.write, .query(name))
+        }
     }
 
     private static func existing(_ id: String, _ view: LeaderView) throws(ConsulError) -> PreparedQuery {
-        let query = try attempt(view.store.preparedQueries.get(id)) { .internal("Prepared Query lookup failed: " + $0) }
+        let query = try attempt(view.store.preparedQueries.get(id)) {
+            .internal("Prepared Query lookup failed: " + $0)
+        }
         guard let query else { throw .internal("Cannot modify non-existent prepared query: '\(id)'") }
         return query
     }
@@ -65,52 +78,76 @@ enum PreparedQueryChange {
 enum PreparedQueryRules {
     /// Throws if a query is invalid, with Consul's errors and in its order (`parseQuery`).
     static func check(_ query: PreparedQuery) throws(ConsulError) {
-        if let refusal = refusal(of: query) { throw .internal("Invalid prepared query: " + refusal) }
+        if let refusal = refusal(of: query) {
+            throw .internal("Invalid prepared query: " + refusal)
+        }
     }
 
     private static func refusal(of query: PreparedQuery) -> String? {
-        if query.name.isEmpty && !query.isTemplate && query.session.isEmpty { return "Must be bound to a session" }
+        if query.name.isEmpty && !query.isTemplate && query.session.isEmpty {
+            return "Must be bound to a session"
+        }
         if query.token == PreparedQuery.redactedToken {
             return "Bad Token '\(query.token)', it looks like a query definition with a redacted token was submitted"
         }
+
         return refusal(of: query.service) ?? refusal(ofTTL: query.dnsTTL)
     }
 
     private static func refusal(of service: ServiceQuery) -> String? {
-        if service.service.isEmpty { return "Must provide a Service name to query" }
+        if service.service.isEmpty {
+            return "Must provide a Service name to query"
+        }
+
         let failover = service.failover
-        if failover.nearest < 0 { return "Bad NearestN '\(failover.nearest)', must be >= 0" }
+        if failover.nearest < 0 {
+            return "Bad NearestN '\(failover.nearest)', must be >= 0"
+        }
+
         let namesDatacenters = failover.nearest != 0 || failover.datacenters?.isEmpty == false
         if namesDatacenters, failover.targets?.isEmpty == false {
             return "Targets cannot be populated with NearestN or Datacenters"
         }
-        if let refusal = Metadata.refusal(ofNode: service.nodeMeta, allowsReserved: true) { return refusal }
+        if let refusal = Metadata.refusal(ofNode: service.nodeMeta, allowsReserved: true) {
+            return refusal
+        }
+
         return service.samenessGroup.isEmpty ? nil : "sameness-groups are an enterprise-only feature"
     }
 
     private static func refusal(ofTTL text: String) -> String? {
         guard !text.isEmpty else { return nil }
+
         do {
             let ttl = try GoDuration.parse(text)
             return ttl < .zero ? "DNS TTL '\(ttl.nanoseconds)', must be >=0" : nil
-        } catch { return "Bad DNS TTL '\(text)': \(error.message)" }
+        } catch {
+            return "Bad DNS TTL '\(text)': \(error.message)"
+        }
     }
 
     // MARK: Visibility
 
     /// Returns the queries that a token may see. With the permission `acl:write`, these are all queries, including the
     /// tokens in them. Hidden queries without a name do not count as filtered.
-    static func seen(_ queries: [PreparedQuery], by authorizer: Authorizer) -> (
-        queries: [PreparedQuery], isFiltered: Bool
-    ) {
-        if authorizer.allows(.write, .acl) { return (queries, false) }
+    static func seen(
+        _ queries: [PreparedQuery],
+        by authorizer: Authorizer
+    ) -> (queries: [PreparedQuery], isFiltered: Bool) {
+        if authorizer.allows(.write, .acl) {
+            return (queries, false)
+        }
+
         var isFiltered = false
         let seen = queries.filter { query in
             guard let name = query.aclName else { return false }
-            if authorizer.allows(.read, .query(name)) { return true }
+            if authorizer.allows(.read, .query(name)) {
+                return true
+            }
             isFiltered = true
             return false
         }
+
         return (seen.map { redacted($0, for: authorizer) }, isFiltered)
     }
 

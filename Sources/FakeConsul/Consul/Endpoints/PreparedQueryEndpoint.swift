@@ -3,7 +3,8 @@
 /// Prepared queries (`consul agent/prepared_query_endpoint.go`, `agent/consul/prepared_query_endpoint.go`).
 enum PreparedQueryEndpoint: Endpoint {
     static let routes = [
-        Route("/v1/query", (.get, list), (.post, PreparedQueryChange.create)), Route("/v1/query/", any: one),
+        Route("/v1/query", (.get, list), (.post, PreparedQueryChange.create)),
+        Route("/v1/query/", any: one),
     ]
 
     private static func one(_ call: Call) throws(ConsulError) -> Operation {
@@ -14,21 +15,26 @@ enum PreparedQueryEndpoint: Endpoint {
         if path.hasBytesSuffix("/explain") || path == "explain" {
             return try handle(call, path.droppingSuffix("/explain"), [(.get, explain)])
         }
-        let (update, delete) = (PreparedQueryChange.update, PreparedQueryChange.delete)
+
+        let update = PreparedQueryChange.update
+        let delete = PreparedQueryChange.delete
         return try handle(call, path, [(.get, read), (.put, update), (.delete, delete)])
     }
 
     private static func handle(
-        _ call: Call, _ query: String,
+        _ call: Call,
+        _ query: String,
         _ handlers: [(method: HTTPMethod, handle: (Call, String) throws(ConsulError) -> Operation)]
     ) throws(ConsulError) -> Operation {
         if let handler = handlers.first(where: { $0.method == call.request.method }) {
             return try handler.handle(call, query)
         }
+
         let methods = handlers.map(\.method.name)
         guard call.request.method == .options else {
             return .reply(.methodNotAllowed(call.request.method, allowed: methods))
         }
+
         var reply = Reply.json { $0.object { _ in } }
         reply.headers.add(.allow, (["OPTIONS"] + methods).joined(separator: ","))
         return .reply(reply)
@@ -36,27 +42,46 @@ enum PreparedQueryEndpoint: Endpoint {
 
     private static func list(_ call: Call) throws(ConsulError) -> Operation {
         let options = try call.queryOptions()
-        return .read(Read(options: options, showsConsistency: true, stampsErrors: true)) { (view) throws(ConsulError) in
+        return .read(
+            Read(
+                options: options,
+                showsConsistency: true,
+                stampsErrors: true
+            )
+        ) { (view) throws(ConsulError) in
             let queries = view.store.preparedQueries.list(watch: &view.watch)
             let seen = PreparedQueryRules.seen(queries, by: try view.authorizer())
             return .json(seen.queries, index: view.store.preparedQueries.index).filtered(
-                seen.isFiltered && view.mentionsHidden)
+                seen.isFiltered && view.mentionsHidden
+            )
         }
     }
 
     /// Returns a query. If it has a name, the token must be allowed to read that. Otherwise, the ID is enough.
     private static func read(_ call: Call, _ id: String) throws(ConsulError) -> Operation {
         let options = try call.queryOptions()
-        return .read(Read(options: options, showsConsistency: true, stampsErrors: true)) { (view) throws(ConsulError) in
+        return .read(
+            Read(
+                options: options,
+                showsConsistency: true,
+                stampsErrors: true
+            )
+        ) { (view) throws(ConsulError) in
             guard let query = try attempt(view.store.preparedQueries.get(id, watch: &view.watch)) else {
                 throw .queryNotFound
             }
-            let (authorizer, index) = (try view.authorizer(), view.store.preparedQueries.index)
+
+            let authorizer = try view.authorizer()
+            let index = view.store.preparedQueries.index
             guard query.aclName != nil else {
                 return .json([PreparedQueryRules.redacted(query, for: authorizer)], index: index)
             }
+
             let seen = PreparedQueryRules.seen([query], by: authorizer).queries
-            if seen.isEmpty { throw .permissionDenied }
+            if seen.isEmpty {
+                throw .permissionDenied
+            }
+
             return .json(seen, index: index)
         }
     }
@@ -68,13 +93,18 @@ enum PreparedQueryEndpoint: Endpoint {
         _ = try limit(call)
         return .read(
             Read(
-                options: options, showsConsistency: true, stampsErrors: true,
-                metric: MetricsKey(.preparedQuery, ["explain"]), countsAsQuery: false)
+                options: options,
+                showsConsistency: true,
+                stampsErrors: true,
+                metric: MetricsKey(.preparedQuery, ["explain"]),
+                countsAsQuery: false
+            )
         ) { [options] (view) throws(ConsulError) in
             let query = try view.query(name, askedBy: agent)
             guard let seen = PreparedQueryRules.seen([query], by: try view.authorizer()).queries.first else {
                 throw .permissionDenied
             }
+
             let meta = queryMeta(view.contact, consistency: options.consistency.name)
             return .json(index: 1) { json in
                 json.object { json in
@@ -86,27 +116,49 @@ enum PreparedQueryEndpoint: Endpoint {
     }
 
     private static func execute(_ call: Call, _ name: String) throws(ConsulError) -> Operation {
-        var execution = PreparedQueryExecution(query: name, source: call.source, agent: call.agent.querySource)
+        var execution = PreparedQueryExecution(
+            query: name,
+            source: call.source,
+            agent: call.agent.querySource
+        )
+
         execution.source.address = call.clientAddress
         let options = try call.queryOptions()
         execution.limit = try limit(call)
+
         if let text = call.nonEmpty(call.query["connect"]) {
-            execution.connect = try attempt(GoNumber.bool(text)) { .internal("Error parsing 'connect' value: " + $0) }
+            execution.connect = try attempt(GoNumber.bool(text)) {
+                .internal("Error parsing 'connect' value: " + $0)
+            }
         }
+
         var read = Read.executing(execution, options) { result, view in
             let consistency = options.consistency.name
             let meta = queryMeta(view.contact, consistency: consistency, hidesSome: result.filteredByACLs)
             return .json(index: 1) { write(result, meta, to: &$0) }.filtered(result.filteredByACLs)
         }
+
         // Consul does not recognize the error of its cache.
-        if options.useCache { read.rewords = { $0 == .queryNotFound ? .internal($0.message) : $0 } }
+        if options.useCache {
+            read.rewords = { $0 == .queryNotFound ? .internal($0.message) : $0 }
+        }
+
         return .read(read)
     }
 
-    private static func write(_ result: PreparedQueryResult, _ meta: JSONMembers, to json: inout JSONWriter) {
+    private static func write(
+        _ result: PreparedQueryResult,
+        _ meta: JSONMembers,
+        to json: inout JSONWriter
+    ) {
         json.object { json in
             json.member("Service", result.service)
-            json.array("Nodes") { json in for instance in result.instances { instance.value.writeAsStored(to: &json) } }
+            json.array("Nodes") { json in
+                for instance in result.instances {
+                    instance.value.writeAsStored(to: &json)
+                }
+            }
+
             json.object("DNS") { $0.member("TTL", result.dnsTTL) }
             json.member("Datacenter", result.datacenter)
             json.member("PeerName", result.peer)
@@ -122,7 +174,9 @@ enum PreparedQueryEndpoint: Endpoint {
 }
 
 extension String {
-    fileprivate func hasBytesSuffix(_ suffix: String) -> Bool { utf8.reversed().starts(with: suffix.utf8.reversed()) }
+    fileprivate func hasBytesSuffix(_ suffix: String) -> Bool {
+        utf8.reversed().starts(with: suffix.utf8.reversed())
+    }
 
     fileprivate func droppingSuffix(_ suffix: String) -> String {
         hasBytesSuffix(suffix) ? String(decoding: utf8.dropLast(suffix.utf8.count), as: UTF8.self) : self

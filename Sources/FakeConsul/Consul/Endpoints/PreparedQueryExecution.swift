@@ -29,19 +29,27 @@ extension Agent {
     var querySource: QuerySource { QuerySource(datacenter: identity.datacenter, node: identity.nodeName) }
 }
 
-extension ConsulError { static let queryNotFound = ConsulError(.notFound, "Query not found") }
+extension ConsulError {
+    static let queryNotFound = ConsulError(.notFound, "Query not found")
+}
 
 extension Read {
     /// Returns a read that executes a prepared query on a server. The server may ask other datacenters and peers.
     static func executing(
-        _ execution: PreparedQueryExecution, _ options: QueryOptions,
+        _ execution: PreparedQueryExecution,
+        _ options: QueryOptions,
         render: @escaping (PreparedQueryResult, ReadView) -> Reply
     ) -> Read {
         var options = options
         options.minIndex = 0
         var read = Read(
-            options: options, showsConsistency: true, stampsErrors: true, cacheType: "prepared-query",
-            metric: MetricsKey(.preparedQuery, ["execute"]))
+            options: options,
+            showsConsistency: true,
+            stampsErrors: true,
+            cacheType: "prepared-query",
+            metric: MetricsKey(.preparedQuery, ["execute"])
+        )
+
         read.agesInCache = true
         read.cacheKey = "prepared-query \(execution.limit) \(execution.connect) \(execution.query)"
         read.perform = { (view, done) throws(ConsulError) in
@@ -60,31 +68,43 @@ extension ReadView {
     }
 
     func execute(
-        _ execution: PreparedQueryExecution, _ options: QueryOptions,
+        _ execution: PreparedQueryExecution,
+        _ options: QueryOptions,
         then proceed: @escaping (PreparedQueryResult) -> Void
     ) throws(ConsulError) {
         let query = try query(execution.query, askedBy: execution.agent)
         var result = try instances(of: query, connect: execution.connect, token: options.token)
         let source = source(for: query, execution)
         result.instances = nearestFirst(result, source)
-        if execution.limit > 0 { result.instances = Array(result.instances.prefix(execution.limit)) }
+
+        if execution.limit > 0 {
+            result.instances = Array(result.instances.prefix(execution.limit))
+        }
+
         guard result.instances.isEmpty else { return proceed(result) }
         failOver(query, execution, options, result, then: proceed)
     }
 
     /// Executes a query as a step of its failover. The query is passed in, because other datacenters do not store it.
-    func executeForFailover(_ query: PreparedQuery, _ execution: PreparedQueryExecution, token: String)
-        throws(ConsulError) -> PreparedQueryResult
-    {
+    func executeForFailover(
+        _ query: PreparedQuery,
+        _ execution: PreparedQueryExecution,
+        token: String
+    ) throws(ConsulError) -> PreparedQueryResult {
         var result = try instances(of: query, connect: execution.connect, token: token)
-        if execution.limit > 0 { result.instances = Array(result.instances.prefix(execution.limit)) }
+        if execution.limit > 0 {
+            result.instances = Array(result.instances.prefix(execution.limit))
+        }
         return result
     }
 
     /// Asks other datacenters and peers until one has instances (`queryFailover`).
     private func failOver(
-        _ query: PreparedQuery, _ execution: PreparedQueryExecution, _ options: QueryOptions,
-        _ nothing: PreparedQueryResult, then proceed: @escaping (PreparedQueryResult) -> Void
+        _ query: PreparedQuery,
+        _ execution: PreparedQueryExecution,
+        _ options: QueryOptions,
+        _ nothing: PreparedQueryResult,
+        then proceed: @escaping (PreparedQueryResult) -> Void
     ) {
         var result = nothing
         let others = Array(cluster.datacenters(knownTo: agent).dropFirst())
@@ -94,16 +114,22 @@ extension ReadView {
             var query = query
             query.service.peer = target.peer
             let asked = QueryOptions(
-                datacenter: target.peer.isEmpty ? target.datacenter : agent.identity.datacenter, token: options.token,
-                consistency: options.consistency)
+                datacenter: target.peer.isEmpty ? target.datacenter : agent.identity.datacenter,
+                token: options.token,
+                consistency: options.consistency
+            )
+
             var found: PreparedQueryResult?
             let metric = MetricsKey(.preparedQuery, ["execute_remote"])
             let read = Read(options: asked, isPlain: true, metric: metric) { [query] (view) throws(ConsulError) in
                 found = try view.executeForFailover(query, execution, token: options.token)
                 return .empty
             }
+
             cluster.request(.read(read), from: agent, "prepared query") { outcome in
-                if case .success = outcome, let found { result = found }
+                if case .success = outcome, let found {
+                    result = found
+                }
                 result.failovers = tries
                 next(!result.instances.isEmpty)
             }
@@ -114,9 +140,11 @@ extension ReadView {
 
     // MARK: Instances
 
-    private func instances(of query: PreparedQuery, connect: Bool, token: String) throws(ConsulError)
-        -> PreparedQueryResult
-    {
+    private func instances(
+        of query: PreparedQuery,
+        connect: Bool,
+        token: String
+    ) throws(ConsulError) -> PreparedQueryResult {
         let service = query.service
         let token = query.token.isEmpty ? token : query.token
         let authorizer = try cluster.authorizer(for: token, on: agent, store)
@@ -126,9 +154,13 @@ extension ReadView {
         let isFiltered = visible.hidesSome && store.mentionsHidden(to: token)
         cluster.random.preparedQueries.shuffle(&seen)
         return PreparedQueryResult(
-            service: service.service, instances: seen, dnsTTL: query.dnsTTL,
-            datacenter: service.peer.isEmpty ? agent.identity.datacenter : "", peer: service.peer,
-            filteredByACLs: isFiltered)
+            service: service.service,
+            instances: seen,
+            dnsTTL: query.dnsTTL,
+            datacenter: service.peer.isEmpty ? agent.identity.datacenter : "",
+            peer: service.peer,
+            filteredByACLs: isFiltered
+        )
     }
 
     private func found(_ service: ServiceQuery, connect: Bool) -> [InstanceHealth] {
@@ -142,8 +174,13 @@ extension ReadView {
     /// Returns the node from which distances are measured. The client's choice comes before the query's.
     private func source(for query: PreparedQuery, _ execution: PreparedQueryExecution) -> QuerySource {
         var source = execution.source
-        if source.datacenter.isEmpty { source.datacenter = execution.agent.datacenter }
-        if source.node.isEmpty { source.node = query.service.near }
+        if source.datacenter.isEmpty {
+            source.datacenter = execution.agent.datacenter
+        }
+        if source.node.isEmpty {
+            source.node = query.service.near
+        }
+
         if source.node == "_agent" {
             source.node = execution.agent.node
         } else if source.node == "_ip" {
@@ -151,15 +188,24 @@ extension ReadView {
             let known = address.isEmpty ? nil : store.catalog.nodes.first { $0.value.value.address == address }
             source.node = known?.value.value.name ?? ""
         }
+
         return source
     }
 
     /// Sorts instances by distance. An instance on the source's own node comes first if it is among the first ten.
     private func nearestFirst(_ result: PreparedQueryResult, _ source: QuerySource) -> [InstanceHealth] {
         var sorted = sorted(result.instances, byDistanceFrom: source) { $0.node.value.name }
-        guard !source.node.isEmpty, result.datacenter.hasSameBytes(as: source.datacenter) else { return sorted }
+        guard !source.node.isEmpty,
+            result.datacenter.hasSameBytes(as: source.datacenter)
+        else {
+            return sorted
+        }
+
         let own = sorted.prefix(10).firstIndex { $0.node.value.name.isSameName(as: source.node) }
-        if let own { sorted.swapAt(0, own) }
+        if let own {
+            sorted.swapAt(0, own)
+        }
+
         return sorted
     }
 }
@@ -168,11 +214,20 @@ extension ServiceQuery {
     fileprivate func takes(_ instance: InstanceHealth) -> Bool {
         let ignored = ignoredCheckIDs ?? []
         for check in instance.checks.map(\.value) where !ignored.contains(where: { $0.hasSameBytes(as: check.id) }) {
-            if check.status == .critical || (onlyPassing && check.status != .passing) { return false }
+            if check.status == .critical || (onlyPassing && check.status != .passing) {
+                return false
+            }
         }
-        let (node, service) = (instance.node.value, instance.service)
-        if let nodeMeta, !nodeMeta.isEmpty, !(node.meta ?? [:]).satisfies(nodeMeta.pairs) { return false }
-        if let serviceMeta, !serviceMeta.isEmpty, !(service.meta ?? [:]).satisfies(serviceMeta.pairs) { return false }
+
+        let node = instance.node.value
+        let service = instance.service
+        if let nodeMeta, !nodeMeta.isEmpty, !(node.meta ?? [:]).satisfies(nodeMeta.pairs) {
+            return false
+        }
+        if let serviceMeta, !serviceMeta.isEmpty, !(service.meta ?? [:]).satisfies(serviceMeta.pairs) {
+            return false
+        }
+
         return takesTags(service)
     }
 
@@ -191,7 +246,9 @@ extension ServiceQuery.Failover {
         return nearby
             + named.filter { target in
                 let name = target.datacenter
-                if !name.isEmpty && !others.contains(name) { return false }
+                if !name.isEmpty && !others.contains(name) {
+                    return false
+                }
                 let isNew = !name.isEmpty && !nearby.contains { $0.datacenter == name }
                 return isNew || !target.peer.isEmpty
             }

@@ -4,32 +4,55 @@
 extension ReadView {
     /// Sorts values by their nodes' distance from the source. The order stays the same if the source is empty, unknown
     /// or in another datacenter. Values at the same distance keep their order. Those without a coordinate come last.
-    func sorted<Value>(_ values: [Value], byDistanceFrom source: QuerySource, node: (Value) -> String) -> [Value] {
-        guard !source.node.isEmpty, source.datacenter.hasSameBytes(as: agent.identity.datacenter) else { return values }
+    func sorted<Value>(
+        _ values: [Value],
+        byDistanceFrom source: QuerySource,
+        node: (Value) -> String
+    ) -> [Value] {
+        guard !source.node.isEmpty,
+            source.datacenter.hasSameBytes(as: agent.identity.datacenter)
+        else {
+            return values
+        }
+
         let origin = store.coordinates.of(source.node)
         guard !origin.isEmpty else { return values }
+
         let distances = values.map { value in
             CoordinateTable.distance(from: origin, to: store.coordinates.of(node(value))) ?? .max
         }
         return values.indices.sorted { (distances[$0], $0) < (distances[$1], $1) }.map { values[$0] }
     }
 
-    func sorted<Value>(_ seen: Visible<Value>, byDistanceFrom source: QuerySource, node: (Value) -> String) -> Visible<
-        Value
-    > { Visible(elements: sorted(seen.elements, byDistanceFrom: source, node: node), hidesSome: seen.hidesSome) }
+    func sorted<Value>(
+        _ seen: Visible<Value>,
+        byDistanceFrom source: QuerySource,
+        node: (Value) -> String
+    ) -> Visible<Value> {
+        Visible(
+            elements: sorted(seen.elements, byDistanceFrom: source, node: node),
+            hidesSome: seen.hidesSome
+        )
+    }
 }
 
 extension StateStore {
     /// Returns the instances of a service, the proxies in front of it, or the ingress gateways to it.
     func instances(
-        _ kind: ServiceLookup.Kind, of service: String, ofPeer peer: String, tags: [String]? = nil,
+        _ kind: ServiceLookup.Kind,
+        of service: String,
+        ofPeer peer: String,
+        tags: [String]? = nil,
         watch: inout WatchSet
     ) -> Catalog.Health {
         switch kind {
-        case .connect: catalog(ofPeer: peer, watch: &watch).checkConnectServiceNodes(service, watch: &watch)
-        case .ingress where tags == nil: checkIngressServiceNodes(service, watch: &watch)
+        case .connect:
+            catalog(ofPeer: peer, watch: &watch).checkConnectServiceNodes(service, watch: &watch)
+        case .ingress where tags == nil:
+            checkIngressServiceNodes(service, watch: &watch)
         // With `?tag`, Consul returns the service's own instances, not the gateways.
-        case .instances, .ingress: checkServiceNodes(service, ofPeer: peer, tags: tags, watch: &watch)
+        case .instances, .ingress:
+            checkServiceNodes(service, ofPeer: peer, tags: tags, watch: &watch)
         }
     }
 }
@@ -37,7 +60,10 @@ extension StateStore {
 /// `?merge-central-config`: service instances with the settings from their configuration entries.
 extension ReadView {
     /// Returns the merged instance. Raises `index` to that of the configuration entries.
-    mutating func merged(_ service: NodeService, _ index: inout UInt64) throws(ConsulError) -> NodeService {
+    mutating func merged(
+        _ service: NodeService,
+        _ index: inout UInt64
+    ) throws(ConsulError) -> NodeService {
         let found = try store.mergingCentralConfig(service, watch: &watch)
         index = max(index, found.index)
         return found.service
@@ -45,16 +71,22 @@ extension ReadView {
 
     /// Returns `.unchanged` if the merged instances equal those of the query's previous run. Then a change of the
     /// configuration entries does not end the query.
-    func finding(ofMerged instances: [some JSONWritable], on node: Node? = nil, after earlier: EarlierResult<[UInt8]>)
-        -> Reply.Finding
-    {
+    func finding(
+        ofMerged instances: [some JSONWritable],
+        on node: Node? = nil,
+        after earlier: EarlierResult<[UInt8]>
+    ) -> Reply.Finding {
         guard watch.isRecording else { return .changed }
+
         let content = JSONWriter.body(ResponseForm(), store.release) { json in
             json.array { json in
                 node?.write(to: &json)
-                for instance in instances { instance.write(to: &json) }
+                for instance in instances {
+                    instance.write(to: &json)
+                }
             }
         }
+
         return earlier.replace(by: content, isFirst: earlierRuns == 0) ? .unchanged : .changed
     }
 
@@ -64,9 +96,12 @@ extension ReadView {
             let instance = health.value[position]
             let service = try merged(instance.service, &health.index)
             health.value[position] = InstanceHealth(
-                node: instance.node, record: Stored(ServiceRecord(node: instance.record.value.node, service: service)),
-                checks: instance.checks)
+                node: instance.node,
+                record: Stored(ServiceRecord(node: instance.record.value.node, service: service)),
+                checks: instance.checks
+            )
         }
+
         return health
     }
 }

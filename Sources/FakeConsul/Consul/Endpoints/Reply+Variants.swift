@@ -13,8 +13,13 @@ extension Reply {
         return reply
     }
 
-    static func json(_ members: JSONMembers) -> Reply { .json { $0.members(members) } }
-    static func id(_ id: String) -> Reply { .json(["ID": id]) }
+    static func json(_ members: JSONMembers) -> Reply {
+        .json { $0.members(members) }
+    }
+
+    static func id(_ id: String) -> Reply {
+        .json(["ID": id])
+    }
 
     static func methodNotAllowed(_ method: HTTPMethod, allowed: [String]) -> Reply {
         var reply = Reply(.methodNotAllowed, body: .text("method \(method.name) not allowed"))
@@ -34,13 +39,23 @@ extension JSONWriter {
     }
 }
 
-extension CommandResult { var isAccepted: Bool { if case .accepted(false) = self { false } else { true } } }
+extension CommandResult {
+    var isAccepted: Bool {
+        if case .accepted(false) = self {
+            false
+        } else {
+            true
+        }
+    }
+}
 
 /// The result of a query's last run, to detect changes. Consul compares hashes instead.
 final class EarlierResult<Value: Equatable> {
     private var value: Value
 
-    init(_ initial: Value) { value = initial }
+    init(_ initial: Value) {
+        value = initial
+    }
 
     func replace(by new: Value, isFirst: Bool) -> Bool {
         defer { value = new }
@@ -49,16 +64,26 @@ final class EarlierResult<Value: Equatable> {
 }
 
 /// The members of answers in which Consul embeds its `structs.QueryMeta`.
-func queryMeta(_ contact: Reply.Contact, index: UInt64 = 1, consistency: String = "", hidesSome: Bool = false)
-    -> JSONMembers
-{
+func queryMeta(
+    _ contact: Reply.Contact,
+    index: UInt64 = 1,
+    consistency: String = "",
+    hidesSome: Bool = false
+) -> JSONMembers {
     [
-        "Index": index, "LastContact": contact.lastContact.nanoseconds, "KnownLeader": contact.knownLeader,
-        "ConsistencyLevel": consistency, "NotModified": false, "Backend": 0, "ResultsFilteredByACLs": hidesSome,
+        "Index": index,
+        "LastContact": contact.lastContact.nanoseconds,
+        "KnownLeader": contact.knownLeader,
+        "ConsistencyLevel": consistency,
+        "NotModified": false,
+        "Backend": 0,
+        "ResultsFilteredByACLs": hidesSome,
     ]
 }
 
-extension ReadView { var contact: Reply.Contact { Reply.Contact(knownLeader: knowsLeader, lastContact: lastContact) } }
+extension ReadView {
+    var contact: Reply.Contact { Reply.Contact(knownLeader: knowsLeader, lastContact: lastContact) }
+}
 
 extension ConsistencyMode {
     /// Consul's name for the mode in its answers.

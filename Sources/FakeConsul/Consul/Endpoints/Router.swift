@@ -13,9 +13,13 @@ struct Router {
         /// The route whose pattern ends here with a slash.
         var subtree: Route?
 
-        init(_ segment: [UInt8]) { self.segment = segment }
+        init(_ segment: [UInt8]) {
+            self.segment = segment
+        }
 
-        func child(_ name: ArraySlice<UInt8>) -> Node? { children.first { $0.segment.elementsEqual(name) } }
+        func child(_ name: ArraySlice<UInt8>) -> Node? {
+            children.first { $0.segment.elementsEqual(name) }
+        }
     }
 
     enum Match {
@@ -28,7 +32,11 @@ struct Router {
 
     private let root = Node([])
 
-    init(_ routes: [Route]) { for route in routes { insert(route) } }
+    init(_ routes: [Route]) {
+        for route in routes {
+            insert(route)
+        }
+    }
 
     private func insert(_ route: Route) {
         var node = root
@@ -42,25 +50,41 @@ struct Router {
                 node = child
             }
         }
-        if route.pattern.hasSuffix("/") { node.subtree = route } else { node.exact = route }
+
+        if route.pattern.hasSuffix("/") {
+            node.subtree = route
+        } else {
+            node.exact = route
+        }
     }
 
     func match(_ path: [UInt8], _ release: ConsulRelease = .standard) -> Match {
-        func isKnown(_ route: Route) -> Bool { release.has(since: route.change) }
+        func isKnown(_ route: Route) -> Bool {
+            release.has(since: route.change)
+        }
+
         var node = root
         var best: (route: Route, tailStart: Int)?
         var start = 1
         while start <= path.count {
             let end = path[start...].firstIndex(of: UInt8(ascii: "/")) ?? path.count
             guard let child = node.child(path[start..<end]) else { break }
+
             node = child
             if end == path.count {
-                if let route = node.exact, isKnown(route) { return .route(route, tailStart: end) }
+                if let route = node.exact, isKnown(route) {
+                    return .route(route, tailStart: end)
+                }
                 return node.subtree.map(isKnown) == true ? .redirectToSlash : found(best)
             }
-            if let route = node.subtree, isKnown(route) { best = (route, end + 1) }
+
+            if let route = node.subtree, isKnown(route) {
+                best = (route, end + 1)
+            }
+
             start = end + 1
         }
+
         return found(best)
     }
 
@@ -70,7 +94,9 @@ struct Router {
 }
 
 /// A resource of the API. Its file begins with the routes, followed by a small function for each.
-protocol Endpoint { static var routes: [Route] { get } }
+protocol Endpoint {
+    static var routes: [Route] { get }
+}
 
 /// A path pattern with its methods (`consul agent/http_register.go`). The longest matching pattern applies.
 struct Route: Sendable {

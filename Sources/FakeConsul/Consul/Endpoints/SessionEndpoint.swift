@@ -3,9 +3,12 @@
 /// Sessions (`consul agent/session_endpoint.go`, `agent/consul/session_endpoint.go`).
 enum SessionEndpoint: Endpoint {
     static let routes = [
-        Route("/v1/session/create", (.put, create)), Route("/v1/session/destroy/", (.put, destroy)),
-        Route("/v1/session/renew/", (.put, renew)), Route("/v1/session/info/", (.get, info)),
-        Route("/v1/session/node/", (.get, node)), Route("/v1/session/list", (.get, list)),
+        Route("/v1/session/create", (.put, create)),
+        Route("/v1/session/destroy/", (.put, destroy)),
+        Route("/v1/session/renew/", (.put, renew)),
+        Route("/v1/session/info/", (.get, info)),
+        Route("/v1/session/node/", (.get, node)),
+        Route("/v1/session/list", (.get, list)),
     ]
 
     private static func create(_ call: Call) throws(ConsulError) -> Operation {
@@ -15,11 +18,18 @@ enum SessionEndpoint: Endpoint {
         if call.datacenter != call.agent.identity.datacenter, !call.agent.identity.isServer {
             throw .internal("cross datacenter lock must be created at server agent")
         }
+
         return call.write(.sessionApply) { (view) throws(ConsulError) in
             let leastTTL = configuration.agent.sessionTTLMin
-            var session = try asked.checked(by: { () throws(ConsulError) in try view.authorizer() }, leastTTL: leastTTL)
+            var session = try asked.checked(
+                by: { () throws(ConsulError) in try view.authorizer() },
+                leastTTL: leastTTL
+            )
+
             session.id = view.newID { $0.sessions[$1] != nil }
-            return .propose(.session(.set(session))) { (result) throws(ConsulError) in .id(try applied(result)) }
+            return .propose(.session(.set(session))) { (result) throws(ConsulError) in
+                .id(try applied(result))
+            }
         }
     }
 
@@ -29,6 +39,7 @@ enum SessionEndpoint: Endpoint {
         return call.write(.sessionApply) { (view) throws(ConsulError) in
             let authorizer = try view.authorizer()
             guard let session = view.store.sessions[id] else { return .reply(.bool(true)) }
+
             try authorizer.require(.write, .session(session.node))
             return .propose(.session(.delete(id: id))) { (result) throws(ConsulError) in
                 _ = try applied(result)
@@ -47,6 +58,7 @@ enum SessionEndpoint: Endpoint {
             guard let session = view.store.sessions[id] else {
                 return .reply(Reply(.notFound, body: .text("Session id '\(id)' not found")))
             }
+
             try authorizer.require(.write, .session(session.node))
             view.renewedSessions.append(session)
             return .reply(.json([session]))
@@ -65,8 +77,10 @@ enum SessionEndpoint: Endpoint {
         return .read(Read(options: options, stampsErrors: true)) { (view) throws(ConsulError) in
             let session = view.store.sessions.get(id, watch: &view.watch)
             return .json(
-                try view.visibleFromStart(session.map { [$0] } ?? []), index: view.store.sessions.index,
-                finding: session == nil ? .notFound : .changed)
+                try view.visibleFromStart(session.map { [$0] } ?? []),
+                index: view.store.sessions.index,
+                finding: session == nil ? .notFound : .changed
+            )
         }
     }
 
@@ -98,20 +112,31 @@ struct SessionRequest: Sendable {
 
     init(_ call: Call) throws(ConsulError) {
         session = Session(
-            id: "", node: call.agent.identity.nodeName, nodeChecks: [Self.serfHealth], checks: [Self.serfHealth])
+            id: "",
+            node: call.agent.identity.nodeName,
+            nodeChecks: [Self.serfHealth],
+            checks: [Self.serfHealth]
+        )
+
         if call.request.contentLength > 0 {
-            if let fault = call.request.bodyFault { throw Call.undecodable(fault.goText) }
+            if let fault = call.request.bodyFault {
+                throw Call.undecodable(fault.goText)
+            }
             try decode(call.request.body, call.release)
         }
+
         reconcileCheckLists()
     }
 
     private static let serfHealth = "serfHealth"
 
     /// Returns the session if the leader accepts it (`consul agent/consul/session_endpoint.go Apply`).
-    func checked(by authorizer: () throws(ConsulError) -> Authorizer, leastTTL: Duration) throws(ConsulError) -> Session
-    {
+    func checked(
+        by authorizer: () throws(ConsulError) -> Authorizer,
+        leastTTL: Duration
+    ) throws(ConsulError) -> Session {
         guard !session.node.isEmpty else { throw .internal("Must provide Node") }
+
         try authorizer().require(.write, .session(session.node))
         var session = session
         if !behavior.isEmpty {
@@ -120,7 +145,9 @@ struct SessionRequest: Sendable {
             }
             session.behavior = behavior
         }
+
         guard !session.ttl.isEmpty else { return session }
+
         let ttl = try attempt(GoDuration.parse(session.ttl)) {
             .internal("Session TTL '\(session.ttl)' invalid: \($0)")
         }
@@ -128,6 +155,7 @@ struct SessionRequest: Sendable {
             let bounds = GoDuration.format(leastTTL) + "=" + GoDuration.format(Session.maxTTL)
             throw .internal("Invalid Session TTL '\(ttl.nanoseconds)', must be between [\(bounds)]")
         }
+
         return session
     }
 
@@ -143,7 +171,10 @@ struct SessionRequest: Sendable {
 
     /// The shape of `structs.Session`. It decodes itself with an anonymous struct, which ignores unknown fields.
     private static let shape = JSONStruct.aliased(
-        "structs.Session", adding: ["LockDelay interface {}"], unknownFields: .ignored)
+        "structs.Session",
+        adding: ["LockDelay interface {}"],
+        unknownFields: .ignored
+    )
 
     private mutating func decode(_ body: [UInt8], _ release: ConsulRelease) throws(ConsulError) {
         let defaults = self
@@ -152,37 +183,63 @@ struct SessionRequest: Sendable {
             request.decode(&object)
             return request
         }
-        self = try attempt(JSONObjectReader.read(body, Self.shape, release: release, decoded), Call.undecodable)
+
+        self = try attempt(
+            JSONObjectReader.read(body, Self.shape, release: release, decoded),
+            Call.undecodable
+        )
     }
 
     private mutating func decode(_ object: inout JSONObjectReader) {
         session.name = object.string("Name")
-        if object.isSet("Node") { session.node = object.string("Node") }
+        if object.isSet("Node") {
+            session.node = object.string("Node")
+        }
+
         behavior = object.string("Behavior", type: "structs.SessionBehavior")
         session.ttl = object.string("TTL")
-        if object.has("NodeChecks") { session.nodeChecks = object.strings("NodeChecks") }
-        if object.has("Checks") { session.checks = object.strings("Checks", type: "[]types.CheckID") }
+
+        if object.has("NodeChecks") {
+            session.nodeChecks = object.strings("NodeChecks")
+        }
+        if object.has("Checks") {
+            session.checks = object.strings("Checks", type: "[]types.CheckID")
+        }
+
         session.serviceChecks = object.structs(
-            "ServiceChecks", type: "[]structs.ServiceCheck", of: .plain("structs.ServiceCheck")
+            "ServiceChecks",
+            type: "[]structs.ServiceCheck",
+            of: .plain("structs.ServiceCheck")
         ) { check in Session.ServiceCheck(id: check.string("ID"), namespace: check.string("Namespace")) }
+
         _ = object.string("ID")
         _ = object.uint64("CreateIndex")
         _ = object.uint64("ModifyIndex")
-        if let delay = lockDelay(&object) { session.lockDelay = delay }
+
+        if let delay = lockDelay(&object) {
+            session.lockDelay = delay
+        }
     }
 
     /// A string is a duration. A number means nanoseconds, or seconds below 1,000. Any other type counts as 0.
     private func lockDelay(_ object: inout JSONObjectReader) -> Duration? {
         guard let value = object.interface("LockDelay") else { return nil }
+
         var nanoseconds: Int64 = 0
         switch value {
         case .string(let text):
-            do { nanoseconds = try GoDuration.nanoseconds(text) } catch { object.refuse(error.message) }
+            do {
+                nanoseconds = try GoDuration.nanoseconds(text)
+            } catch {
+                object.refuse(error.message)
+            }
         case .number(let text):
             let number = Double(text) ?? 0
             nanoseconds = number.magnitude < 0x1p63 ? Int64(number) : .min
-        default: break
+        default:
+            break
         }
+
         return .nanoseconds(nanoseconds < 1_000 ? nanoseconds &* 1_000_000_000 : nanoseconds)
     }
 }

@@ -9,12 +9,20 @@ enum SnapshotEndpoint: Endpoint {
 
     private static func save(_ call: Call) -> Operation {
         let options = QueryOptions(
-            datacenter: call.datacenter, token: call.token, consistency: call.query.has("stale") ? .stale : .consistent)
+            datacenter: call.datacenter,
+            token: call.token,
+            consistency: call.query.has("stale") ? .stale : .consistent
+        )
+
         return .read(Read(options: options, transport: .ownConnection)) { (view) throws(ConsulError) in
             try view.authorizer().require(.write, .snapshot)
             let (bytes, index) = view.cluster.archive(of: view.server)
+
             // The server keeps the snapshot, too, and starts from it next time.
-            if !view.cluster.compact(view.agent, view.server) { view.cluster.countSnapshot(of: view.agent) }
+            if !view.cluster.compact(view.agent, view.server) {
+                view.cluster.countSnapshot(of: view.agent)
+            }
+
             return Reply(body: .bytes(bytes, contentType: "application/x-gzip"), index: index)
         }
     }
@@ -25,9 +33,14 @@ enum SnapshotEndpoint: Endpoint {
         return .write(Write(datacenter: call.datacenter, token: call.token, transport: .ownConnection)) {
             (view) throws(ConsulError) in
             try view.authorizer().require(.write, .snapshot)
-            if isStale { throw .internal("stale not allowed for restore") }
+            if isStale {
+                throw .internal("stale not allowed for restore")
+            }
+
             return .perform { cluster, leader, done in
-                cluster.restore(file, on: leader) { error in done(error.map { .failure($0) } ?? .success(.empty)) }
+                cluster.restore(file, on: leader) { error in
+                    done(error.map { .failure($0) } ?? .success(.empty))
+                }
             }
         }
     }

@@ -6,7 +6,9 @@ enum TransactionEndpoint: Endpoint {
 
     private static func transact(_ call: Call) throws(ConsulError) -> Operation {
         let request = try TransactionRequest(call)
-        if request.hasNull { return .hangUp }
+        if request.hasNull {
+            return .hangUp
+        }
         return request.isReadOnly ? .read(try read(request, call)) : write(request, call)
     }
 
@@ -23,6 +25,7 @@ enum TransactionEndpoint: Endpoint {
                 let contact = Reply.Contact(knownLeader: false)
                 return reply(TransactionResult(failures: failures), contact: contact, index: 0)
             }
+
             var result = view.store.transact(operations, index: 0)
             let visible = try view.visible(result.items)
             result.items = visible.elements
@@ -35,6 +38,7 @@ enum TransactionEndpoint: Endpoint {
             let authorizer = try view.authorizer()
             let (operations, failures) = request.checked(in: view.store, by: authorizer, at: view.now)
             guard failures.isEmpty else { return .reply(reply(TransactionResult(failures: failures))) }
+
             return .propose(.transaction(operations)) { (result) throws(ConsulError) in
                 guard case .transaction(var result) = result else {
                     throw .internal("unexpected return type \(result)")
@@ -46,12 +50,18 @@ enum TransactionEndpoint: Endpoint {
     }
 
     private static func reply(_ result: TransactionResult) -> Reply {
-        Reply(result.failures.isEmpty ? .ok : .conflict, body: .json { json in json.object { write(result, to: &$0) } })
+        Reply(
+            result.failures.isEmpty ? .ok : .conflict,
+            body: .json { json in json.object { write(result, to: &$0) } }
+        )
     }
 
     /// Returns a read's answer, which includes the metadata of Consul's RPC response.
     private static func reply(
-        _ result: TransactionResult, contact: Reply.Contact, index: UInt64, hidesSome: Bool = false
+        _ result: TransactionResult,
+        contact: Reply.Contact,
+        index: UInt64,
+        hidesSome: Bool = false
     ) -> Reply {
         var reply = Reply(result.failures.isEmpty ? .ok : .conflict)
         reply.contact = contact
@@ -62,18 +72,25 @@ enum TransactionEndpoint: Endpoint {
                 json.append(meta)
             }
         }
+
         return reply
     }
 
     private static func write(_ result: TransactionResult, to json: inout JSONWriter) {
         json.key("Results")
         if result.failures.isEmpty {
-            json.array { json in for item in result.items { json.object { write(item, to: &$0) } } }
+            json.array { json in
+                for item in result.items {
+                    json.object { write(item, to: &$0) }
+                }
+            }
         } else {
             json.null()
         }
+
         json.key("Errors")
         guard !result.failures.isEmpty else { return json.null() }
+
         json.array { json in
             for failure in result.failures {
                 json.object { json in
@@ -86,8 +103,10 @@ enum TransactionEndpoint: Endpoint {
 
     private static func write(_ item: TransactionResult.Item, to json: inout JSONWriter) {
         switch item {
-        case .kv(let pair): json.member("KV", pair)
-        case .node(let node): json.member("Node", node)
+        case .kv(let pair):
+            json.member("KV", pair)
+        case .node(let node):
+            json.member("Node", node)
         case .service(let service):
             json.key("Service")
             service.writeAsStored(to: &json)
@@ -117,7 +136,9 @@ struct TransactionRequest: Sendable {
         }
     }
 
-    private static let writingVerbs = ["set", "delete", "delete-cas", "delete-tree", "cas", "lock", "unlock"]
+    private static let writingVerbs = [
+        "set", "delete", "delete-cas", "delete-tree", "cas", "lock", "unlock",
+    ]
 
     init(_ call: Call) throws(ConsulError) {
         let configuration = call.agent.configuration
@@ -126,52 +147,84 @@ struct TransactionRequest: Sendable {
         let datacenter = call.agent.identity.datacenter
         let read: [TransactionOperation?]
         let firstNull: Int?
+
         do {
             let document = try JSONParser.parse(call.request.body)
             firstNull = document.elements.firstIndex(where: \.isNull)
             read = try JSONObjectReader.readList(
-                document, type: "api.TxnOps", of: .plain("api.TxnOp"), release: call.release
+                document,
+                type: "api.TxnOps",
+                of: .plain("api.TxnOp"),
+                release: call.release
             ) { Self.operation(&$0, datacenter: datacenter) }
-        } catch { throw .badRequest("Failed to parse body: " + error.message) }
+        } catch {
+            throw .badRequest("Failed to parse body: " + error.message)
+        }
+
         try refuse(
             if: read.count > Self.maxOperations,
             ConsulError(
-                .payloadTooLarge, "Transaction contains too many operations (\(read.count) > \(Self.maxOperations))"))
+                .payloadTooLarge,
+                "Transaction contains too many operations (\(read.count) > \(Self.maxOperations))"
+            )
+        )
+
         hasNull = firstNull != nil
         operations = read.prefix(firstNull ?? read.count).compactMap { $0 }
+
         for case .kv(_, let pair) in operations {
-            if call.release.has(.keysWithoutSlash) { try Self.refuseInvalidKey(pair.key, call.release) }
+            if call.release.has(.keysWithoutSlash) {
+                try Self.refuseInvalidKey(pair.key, call.release)
+            }
             try Self.refuseLargeValue(of: pair, limit: configuration.limits.kvMaxValueSize)
         }
     }
 
     private static func refuseInvalidKey(_ key: KVKey, _ release: ConsulRelease) throws(ConsulError) {
         let refusal = key.isEmpty ? "empty key name is not allowed" : KVKeyRules.refusal(of: key.bytes, release)
-        if let refusal { throw .badRequest("Invalid key in transaction: \(refusal)") }
+        if let refusal {
+            throw .badRequest("Invalid key in transaction: \(refusal)")
+        }
     }
 
     private static func refuseLargeBody(_ call: Call, limit: Int) throws(ConsulError) {
         let length = call.request.contentLength
         let setting = "txn_max_req_len"
-        if length > limit { throw .bodyTooLarge(length: length, limit: limit, setting: setting, call.release) }
+        if length > limit {
+            throw .bodyTooLarge(length: length, limit: limit, setting: setting, call.release)
+        }
+
         try refuse(
             if: call.request.body.count > limit || call.request.bodyFault == .tooLong,
             ConsulError(
                 .payloadTooLarge,
                 "Request body too large, max size: \(limit) bytes. "
-                    + "See \(ConsulError.page(ofSetting: setting, call.release))."))
-        if let fault = call.request.bodyFault { throw .badRequest("Failed to parse body: " + fault.goText) }
+                    + "See \(ConsulError.page(ofSetting: setting, call.release))."
+            )
+        )
+
+        if let fault = call.request.bodyFault {
+            throw .badRequest("Failed to parse body: " + fault.goText)
+        }
     }
 
     private static func refuseLargeValue(of pair: KVPair, limit: Int) throws(ConsulError) {
         guard pair.value.count > limit else { return }
         let sizes = "(\(pair.value.count) > \(limit) bytes)"
-        throw ConsulError(.payloadTooLarge, "Value for key \(GoQuote.quote(pair.key.text)) is too large \(sizes)")
+        throw ConsulError(
+            .payloadTooLarge,
+            "Value for key \(GoQuote.quote(pair.key.text)) is too large \(sizes)"
+        )
     }
 
-    private static func operation(_ object: inout JSONObjectReader, datacenter: String) -> TransactionOperation? {
+    private static func operation(
+        _ object: inout JSONObjectReader,
+        datacenter: String
+    ) -> TransactionOperation? {
         let kv = object.struct("KV", .plain("api.KVTxnOp"), kvOperation)
-        let node = object.struct("Node", .plain("api.NodeTxnOp")) { nodeOperation(&$0, datacenter: datacenter) }
+        let node = object.struct("Node", .plain("api.NodeTxnOp")) {
+            nodeOperation(&$0, datacenter: datacenter)
+        }
         let service = object.struct("Service", .plain("api.ServiceTxnOp"), serviceOperation)
         let check = object.struct("Check", .plain("api.CheckTxnOp"), checkOperation)
         return kv ?? node ?? service ?? check
@@ -191,9 +244,11 @@ struct TransactionRequest: Sendable {
 
     // MARK: Checks
 
-    func checked(in store: StateStore, by authorizer: Authorizer, at now: Instant) -> (
-        operations: [TransactionOperation], failures: [TransactionResult.Failure]
-    ) {
+    func checked(
+        in store: StateStore,
+        by authorizer: Authorizer,
+        at now: Instant
+    ) -> (operations: [TransactionOperation], failures: [TransactionResult.Failure]) {
         var checked = operations
         var failures: [TransactionResult.Failure] = []
         for place in checked.indices {
@@ -201,50 +256,78 @@ struct TransactionRequest: Sendable {
                 failures.append(TransactionResult.Failure(operation: place, message: message))
             }
         }
+
         return (checked, failures)
     }
 
     private static func check(
-        _ operation: inout TransactionOperation, in store: StateStore, by authorizer: Authorizer, at now: Instant
+        _ operation: inout TransactionOperation,
+        in store: StateStore,
+        by authorizer: Authorizer,
+        at now: Instant
     ) -> String? {
-        if store.release.has(.unknownVerbs), let refusal = refusal(ofVerbIn: operation) { return refusal }
-        if let refusal = settle(&operation, store.release) { return refusal }
+        if store.release.has(.unknownVerbs), let refusal = refusal(ofVerbIn: operation) {
+            return refusal
+        }
+        if let refusal = settle(&operation, store.release) {
+            return refusal
+        }
+
         do {
             let trustsNames = !store.release.has(.transactionNames)
-            try authorizer.vet(trustsNames ? operation : try named(operation, in: store), exemptsConsul: trustsNames)
-        } catch { return error.message }
-        guard case .kv("lock", let pair) = operation, store.kv.lockDelays.end(for: pair.key, at: now) != nil else {
+            try authorizer.vet(
+                trustsNames ? operation : try named(operation, in: store),
+                exemptsConsul: trustsNames
+            )
+        } catch {
+            return error.message
+        }
+
+        guard case .kv("lock", let pair) = operation,
+            store.kv.lockDelays.end(for: pair.key, at: now) != nil
+        else {
             return nil
         }
+
         return "failed to lock key \(GoQuote.quote(pair.key.text)) due to lock delay"
     }
 
     /// Returns the operation as permissions judge it: a check belongs to the service that the catalog has for it.
     ///
     /// - Throws: if the operation has another name for a known service, or no name for an unknown one.
-    private static func named(_ operation: TransactionOperation, in store: StateStore) throws(ConsulError)
-        -> TransactionOperation
-    {
+    private static func named(
+        _ operation: TransactionOperation,
+        in store: StateStore
+    ) throws(ConsulError) -> TransactionOperation {
         switch operation {
         case .service(let verb, let service, let node) where verb != "get":
             let known = store.catalog.service(service.id, onNode: node)?.value.service
-            if known?.name.hasSameBytes(as: service.name) ?? true { return operation }
+            if known?.name.hasSameBytes(as: service.name) ?? true {
+                return operation
+            }
             throw .internal(
                 "service name does not match existing service name for service ID \(GoQuote.quote(service.id)) on node "
-                    + GoQuote.quote(node))
+                    + GoQuote.quote(node)
+            )
         case .check(let verb, let asked) where verb != "get":
             if asked.node.isEmpty || asked.id.isEmpty {
                 throw .internal("check lookup failed: failed check lookup: \(StateRefusal.missingValue)")
             }
+
             var check = store.catalog.check(asked.id, onNode: asked.node)?.value ?? asked
-            if let known = store.catalog.service(check.serviceID, onNode: check.node), !check.serviceID.isEmpty {
+            if let known = store.catalog.service(check.serviceID, onNode: check.node),
+                !check.serviceID.isEmpty
+            {
                 check.serviceName = known.value.service.name
             } else if !check.serviceID.isEmpty && check.serviceName.isEmpty {
                 throw .internal(
-                    "unknown service ID \(GoQuote.quote(check.serviceID)) for check ID \(GoQuote.quote(check.id))")
+                    "unknown service ID \(GoQuote.quote(check.serviceID)) for check ID \(GoQuote.quote(check.id))"
+                )
             }
+
             return .check(verb: verb, check)
-        default: return operation
+        default:
+            return operation
         }
     }
 
@@ -252,30 +335,43 @@ struct TransactionRequest: Sendable {
     private static func refusal(ofVerbIn operation: TransactionOperation) -> String? {
         let (kind, verb) =
             switch operation {
-            case .kv(let verb, let pair): ("KV", pair.key.isEmpty || keyVerbs.contains(verb) ? "get" : verb)
-            case .node(let verb, _): ("node", verb)
-            case .service(let verb, _, _): ("service", verb)
-            case .check(let verb, _): ("check", verb)
+            case .kv(let verb, let pair):
+                ("KV", pair.key.isEmpty || keyVerbs.contains(verb) ? "get" : verb)
+            case .node(let verb, _):
+                ("node", verb)
+            case .service(let verb, _, _):
+                ("service", verb)
+            case .check(let verb, _):
+                ("check", verb)
             }
+
         return catalogVerbs.contains(verb) ? nil : "unknown \(kind) operation: \(verb)"
     }
 
     private static let catalogVerbs = ["get", "set", "cas", "delete", "delete-cas"]
+
     private static let keyVerbs = [
         "get-tree", "get-or-empty", "delete-tree", "lock", "unlock", "check-session", "check-index", "check-not-exists",
     ]
 
-    private static func settle(_ operation: inout TransactionOperation, _ release: ConsulRelease) -> String? {
+    private static func settle(
+        _ operation: inout TransactionOperation,
+        _ release: ConsulRelease
+    ) -> String? {
         switch operation {
-        case .kv(let verb, let pair): return pair.key.isEmpty && verb != "delete-tree" ? "Must provide key" : nil
+        case .kv(let verb, let pair):
+            return pair.key.isEmpty && verb != "delete-tree" ? "Must provide key" : nil
         case .node(let verb, let node):
             return verb == "get" ? nil : CatalogRules.refusal(ofNode: node.name, id: node.id)
-        case .service("get", _, _), .check("get", _): return nil
+        case .service("get", _, _), .check("get", _):
+            return nil
         case .service(let verb, var service, let node):
             defer { operation = .service(verb: verb, service, node: node) }
             return CatalogRules.settle(&service, release)
         case .check(let verb, var check):
-            if check.id.isEmpty { check.id = check.name }
+            if check.id.isEmpty {
+                check.id = check.name
+            }
             operation = .check(verb: verb, check)
             return nil
         }

@@ -2,11 +2,17 @@
 
 /// Operations on the catalog, decoded like the types of Consul's client library. Some of their fields are not kept.
 extension TransactionRequest {
-    static func nodeOperation(_ object: inout JSONObjectReader, datacenter: String) -> TransactionOperation {
+    static func nodeOperation(
+        _ object: inout JSONObjectReader,
+        datacenter: String
+    ) -> TransactionOperation {
         let verb = object.string("Verb", type: "api.NodeOp")
         let node = object.struct("Node", .plain("api.Node"), node)
         var result = node ?? Node(name: "")
-        if result.datacenter.isEmpty { result.datacenter = datacenter }
+        if result.datacenter.isEmpty {
+            result.datacenter = datacenter
+        }
+
         return .node(verb: verb, result)
     }
 
@@ -41,7 +47,14 @@ extension TransactionRequest {
             object.struct("Weights", .plain("api.AgentWeights")) {
                 Weights(passing: $0.int("Passing"), warning: $0.int("Warning"))
             } ?? service.weights
-        service.proxy = object.struct("Proxy", .plain("api.AgentServiceConnectProxyConfig"), proxy) ?? service.proxy
+
+        service.proxy =
+            object.struct(
+                "Proxy",
+                .plain("api.AgentServiceConnectProxyConfig"),
+                proxy
+            ) ?? service.proxy
+
         _ = object.string("ContentHash")
         _ = object.string("Datacenter")
         _ = object.string("SocketPath")
@@ -49,18 +62,34 @@ extension TransactionRequest {
             _ = connect.bool("Native")
             connect.ignore("SidecarService")
         }
+
         let addresses = object.entries("TaggedAddresses", "map[string]api.ServiceAddress") { object, value, position in
             object.decode(value, .plain("api.ServiceAddress"), field: "TaggedAddresses", at: position) {
                 ServiceAddress(&$0)
             }
         }
-        if object.has(.transactionFields) { service.taggedAddresses = addresses.map(SortedMap.init) }
-        if object.has(.namedPorts) { ignorePorts("Ports", &object) }
+
+        if object.has(.transactionFields) {
+            service.taggedAddresses = addresses.map(SortedMap.init)
+        }
+        if object.has(.namedPorts) {
+            ignorePorts("Ports", &object)
+        }
+
         ignoreEnterprise(&object)
         ignoreLocality(&object)
         object.read(
-            &service, except: "Kind", "SocketPath", "Weights", "Locality", "Proxy", "Connect", "TaggedAddresses",
-            "CreateIndex")
+            &service,
+            except: "Kind",
+            "SocketPath",
+            "Weights",
+            "Locality",
+            "Proxy",
+            "Connect",
+            "TaggedAddresses",
+            "CreateIndex"
+        )
+
         return service
     }
 
@@ -70,22 +99,32 @@ extension TransactionRequest {
         proxy.destinationServiceID = object.string("DestinationServiceID")
         proxy.localServiceAddress = object.string("LocalServiceAddress")
         proxy.localServicePort = object.int("LocalServicePort")
-        if object.has(.meshPorts) { ignorePorts("LocalServicePorts", &object) }
+
+        if object.has(.meshPorts) {
+            ignorePorts("LocalServicePorts", &object)
+        }
+
         proxy.localServiceSocketPath = object.string("LocalServiceSocketPath")
         proxy.meshGatewayMode =
             object.struct("MeshGateway", .plain("api.MeshGatewayConfig")) {
                 $0.string("Mode", type: "api.MeshGatewayMode")
             } ?? ""
+
         proxy.transparentProxy =
             object.struct("TransparentProxy", .plain("api.TransparentProxyConfig")) { object in
                 TransparentProxyConfig(
                     outboundListenerPort: object.int("OutboundListenerPort"),
-                    dialedDirectly: object.bool("DialedDirectly"))
+                    dialedDirectly: object.bool("DialedDirectly")
+                )
             } ?? proxy.transparentProxy
+
         _ = object.interfaceMap("Config")
-        _ = object.structs("Upstreams", type: "[]api.Upstream", of: .plain("api.Upstream", unknownFields: .ignored)) {
-            _ in
-        }
+        _ = object.structs(
+            "Upstreams",
+            type: "[]api.Upstream",
+            of: .plain("api.Upstream", unknownFields: .ignored)
+        ) { _ in }
+
         object.ignore("EnvoyExtensions", "Mode", "Expose", "AccessLogs")
         return proxy
     }
@@ -102,7 +141,11 @@ extension TransactionRequest {
         var check = HealthCheck(node: "", id: object.string("CheckID"))
         object.read(&check, except: "CheckID", "Interval", "Timeout", "Definition", "CreateIndex")
         check.definition = object.struct("Definition", definitionShape, definition) ?? check.definition
-        if !object.has(.transactionFields) { check.type = "" }
+
+        if !object.has(.transactionFields) {
+            check.type = ""
+        }
+
         ignoreEnterprise(&object)
         return check
     }
@@ -110,16 +153,34 @@ extension TransactionRequest {
     private static let definitionShape = JSONStruct.aliased(
         "api.HealthCheckDefinition",
         adding: [
-            "IntervalDuration interface {}", "TimeoutDuration interface {}",
+            "IntervalDuration interface {}",
+            "TimeoutDuration interface {}",
             "DeregisterCriticalServiceAfterDuration interface {}",
-        ], unknownFields: .ignored)
+        ],
+        unknownFields: .ignored
+    )
 
     private static func definition(_ object: inout JSONObjectReader) -> HealthCheckDefinition {
         var definition = HealthCheckDefinition()
         object.read(
-            &definition, except: "Interval", "OutputMaxSize", "Timeout", "DeregisterCriticalServiceAfter",
-            "DisableRedirects", "UDP", "H2PING", "H2PingUseTLS", "ScriptArgs", "DockerContainerID", "Shell",
-            "AliasNode", "AliasService", "SessionName", "TTL")
+            &definition,
+            except: "Interval",
+            "OutputMaxSize",
+            "Timeout",
+            "DeregisterCriticalServiceAfter",
+            "DisableRedirects",
+            "UDP",
+            "H2PING",
+            "H2PingUseTLS",
+            "ScriptArgs",
+            "DockerContainerID",
+            "Shell",
+            "AliasNode",
+            "AliasService",
+            "SessionName",
+            "TTL"
+        )
+
         _ = object.string("UDP")
         definition.interval = duration(&object, "Interval")
         definition.timeout = duration(&object, "Timeout")
@@ -140,7 +201,9 @@ extension TransactionRequest {
     /// Also reads the index of the creation, which no transaction keeps.
     private static func ignoreEnterprise(_ object: inout JSONObjectReader) {
         _ = object.uint64("CreateIndex")
-        for name in ["Namespace", "Partition", "PeerName"] { _ = object.string(name) }
+        for name in ["Namespace", "Partition", "PeerName"] {
+            _ = object.string(name)
+        }
     }
 
     private static func ignorePorts(_ name: String, _ object: inout JSONObjectReader) {

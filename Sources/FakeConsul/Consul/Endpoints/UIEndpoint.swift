@@ -3,7 +3,8 @@
 /// The data for the web UI (`consul agent/ui_endpoint.go`, `agent/consul/internal_endpoint.go`).
 enum UIEndpoint: Endpoint {
     static let routes = [
-        Route("/v1/internal/ui/nodes", (.get, nodes)), Route("/v1/internal/ui/node/", (.get, node)),
+        Route("/v1/internal/ui/nodes", (.get, nodes)),
+        Route("/v1/internal/ui/node/", (.get, node)),
         Route("/v1/internal/ui/services", (.get, services)),
         Route("/v1/internal/ui/catalog-overview", (.get, overview)),
     ]
@@ -21,10 +22,15 @@ enum UIEndpoint: Endpoint {
             let found = view.store.allNodeInfos(watch: &view.watch)
             let authorizer = try view.authorizer()
             let seen = Visible(
-                found.own + found.imported, view.store.release, filtered: { filter.applied(to: $0) },
-                readable: authorizer.visible)
+                found.own + found.imported,
+                view.store.release,
+                filtered: { filter.applied(to: $0) },
+                readable: authorizer.visible
+            )
+
             return .json(versioned(seen.elements, by: call.agent, in: view), index: found.index).filtered(
-                seen.hidesSome && view.mentionsHidden)
+                seen.hidesSome && view.mentionsHidden
+            )
         }
     }
 
@@ -50,7 +56,9 @@ enum UIEndpoint: Endpoint {
             members.map { member in
                 let build = (member.tags["build"] ?? "").prefix { $0 != ":" }
                 return (key: member.address, value: String(build))
-            })
+            }
+        )
+
         return infos.map { info in
             var info = info
             info.add(version: versions[info.node.address])
@@ -72,12 +80,17 @@ enum UIEndpoint: Endpoint {
                 filter.map { filter in instances.filter { filter.matches($0.value) } } ?? instances
             }
             let links = try view.visible(gateways.value)
-            return .json(listings(of: instances.elements, links: links.elements), index: max(all.index, gateways.index))
-                .filtered(instances.hidesSome || links.hidesSome)
+            return .json(
+                listings(of: instances.elements, links: links.elements),
+                index: max(all.index, gateways.index)
+            ).filtered(instances.hidesSome || links.hidesSome)
         }
     }
 
-    private static func listings(of instances: [InstanceHealth], links: [GatewayService]) -> [ServiceListing] {
+    private static func listings(
+        of instances: [InstanceHealth],
+        links: [GatewayService]
+    ) -> [ServiceListing] {
         let summaries = ServiceSummaries(of: instances)
         var gateways: [KVKey: [String]] = [:]
         var counts: [KVKey: Int] = [:]
@@ -85,6 +98,7 @@ enum UIEndpoint: Endpoint {
             gateways[KVKey(link.service), default: []].append(link.gateway)
             counts[KVKey(link.gateway), default: 0] += 1
         }
+
         return summaries.sorted().map { summary in
             let key = ServiceSummaries.key(summary.name, ofPeer: summary.peerName)
             var listing = ServiceListing(summary: summary)
@@ -119,6 +133,7 @@ enum UIMetricsEndpoint: Endpoint {
         let ui = call.agent.configuration.ui
         guard ui.isEnabled else { throw .notFound("UI is not enabled") }
         guard !ui.metricsProxy.baseURL.isEmpty else { throw .notFound("Metrics proxy is not enabled") }
+
         try call.refusePartitions()
         let request = call.request
         return .relay(as: call.headerToken) { (view) throws(ConsulError) in
@@ -144,26 +159,39 @@ enum UIMetricsEndpoint: Endpoint {
         let basePath: [UInt8]
     }
 
-    private static func target(of call: Call, through proxy: AgentConfiguration.UI.MetricsProxy) throws(ConsulError)
-        -> Target
-    {
+    private static func target(
+        of call: Call,
+        through proxy: AgentConfiguration.UI.MetricsProxy
+    ) throws(ConsulError) -> Target {
         do throws(FormatError) {
             let base = try ClientURL(parsing: proxy.baseURL)
             let asked = try ClientURL(parsing: "\(proxy.baseURL)/\(call.tailText)")
             let path = GoPath.clean(PercentEncoding.decodePath(asked.path.utf8) ?? [])
             let query = call.request.rawQuery
             return Target(
-                url: base.with(path: PercentEncoding.encodePath(path), query: query.isEmpty ? nil : query), path: path,
-                basePath: PercentEncoding.decodePath(base.path.utf8) ?? [])
-        } catch { throw invalidPath }
+                url: base.with(
+                    path: PercentEncoding.encodePath(path),
+                    query: query.isEmpty ? nil : query
+                ),
+                path: path,
+                basePath: PercentEncoding.decodePath(base.path.utf8) ?? []
+            )
+        } catch {
+            throw invalidPath
+        }
     }
 
     /// Returns the request to forward, like Go's `httputil.ReverseProxy`. It does not include the client's ACL token.
-    private static func passedOn(_ request: Request, to url: ClientURL, adding added: [AgentConfiguration.UI.Header])
-        -> RelayRequest
-    {
+    private static func passedOn(
+        _ request: Request,
+        to url: ClientURL,
+        adding added: [AgentConfiguration.UI.Header]
+    ) -> RelayRequest {
         var headers = request.headers.passedOn
-        for name in [HTTPHeader.host, .consulToken, .authorization] { headers[name] = nil }
+        for name in [HTTPHeader.host, .consulToken, .authorization] {
+            headers[name] = nil
+        }
+
         var host = request.headers[.host] ?? url.host
         for header in added {
             if header.name.equalsIgnoringASCIICase("Host") {
@@ -172,11 +200,19 @@ enum UIMetricsEndpoint: Endpoint {
                 headers[HTTPHeader(canonicalizing: Array(header.name.utf8)[...])] = header.value
             }
         }
+
         if let client = clientAddress(of: request) {
             let before = headers.all(.forwardedFor)
             headers[.forwardedFor] = (before + [client]).joined(separator: ", ")
         }
-        return RelayRequest(url: url, method: request.method, host: host, headers: headers, body: request.body)
+
+        return RelayRequest(
+            url: url,
+            method: request.method,
+            host: host,
+            headers: headers,
+            body: request.body
+        )
     }
 
     private static func clientAddress(of request: Request) -> String? {

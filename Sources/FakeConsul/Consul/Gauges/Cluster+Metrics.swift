@@ -13,8 +13,10 @@ extension Cluster {
         summary.gauges = gauges(in: gaugeSource(of: agent)).compactMap { metric, reading in
             let isOld = reading.updated.map { $0 < summary.start } ?? false
             return isOld || reading.value.isNaN && !summary.hasNaN
-                ? nil : (MetricsKey(metric, reading.values), reading.value)
+                ? nil
+                : (MetricsKey(metric, reading.values), reading.value)
         }
+
         summary.series = agent.metrics.all.compactMap { series in
             series.isAllowed ? series.aggregate(of: number).map { (series.key, $0) } : nil
         }
@@ -29,19 +31,26 @@ extension Cluster {
     }
 
     func prometheusText(of agent: Agent) -> String? {
-        let isShown = { [shownMetrics] (metric: Metric) in shownMetrics?.contains { $0 === metric } ?? true }
+        let isShown = { [shownMetrics] (metric: Metric) in
+            shownMetrics?.contains { $0 === metric } ?? true
+        }
         let telemetry = agent.configuration.telemetry
         let retention = telemetry.prometheusRetentionTime
         guard retention > .zero else { return nil }
+
         addPeriodicWork(of: agent, where: isShown)
         let isServer = agent.server != nil
         let hostname = gaugeHostname(of: agent)
         var prometheus = MetricsPrometheus(prefix: telemetry.metricsPrefix)
-        let declared = { (metric: Metric) in metric.name == "agent.tls.cert.expiry" ? agent.certificateLabels : [] }
+        let declared = { (metric: Metric) in
+            metric.name == "agent.tls.cert.expiry" ? agent.certificateLabels : []
+        }
+
         for metric in shownMetrics ?? Metric.all
         where metric.isDeclared(onServer: isServer) && agent.metrics.knows(metric) {
             prometheus.declare(metric, labels: declared(metric))
         }
+
         let source = gaugeSource(of: agent)
         // Declared series do not expire.
         for (metric, reading) in gauges(in: source, where: isShown) {
@@ -49,14 +58,17 @@ extension Cluster {
             guard stays || now - (reading.updated ?? now) <= retention else { continue }
             prometheus.add(reading, of: metric, hostname: hostname)
         }
+
         for series in agent.metrics.all where series.count > 0 && isShown(series.key.metric) {
             let stays = series.key.labelValues.isEmpty && series.key.metric.isDeclared(onServer: isServer)
             guard stays || now - series.updated <= retention else { continue }
             prometheus.add(series, samples: series.samples(at: now))
         }
+
         for gauge in Gauge.process where isShown(gauge.metric) {
             prometheus.add(process: gauge.read(source), of: gauge.metric)
         }
+
         return prometheus.text
     }
 
@@ -69,9 +81,10 @@ extension Cluster {
         return isNamed && !telemetry.disableHostname ? agent.hostName : ""
     }
 
-    private func gauges(in source: GaugeSource, where isWanted: (Metric) -> Bool = { _ in true }) -> [(
-        metric: Metric, reading: Gauge.Reading
-    )] {
+    private func gauges(
+        in source: GaugeSource,
+        where isWanted: (Metric) -> Bool = { _ in true }
+    ) -> [(metric: Metric, reading: Gauge.Reading)] {
         let hostname = gaugeHostname(of: source.agent)
         let known = Gauge.ofConsul.filter { isWanted($0.metric) && source.agent.metrics.knows($0.metric) }
         return known.flatMap { gauge in
@@ -86,13 +99,22 @@ extension Cluster {
     private func gaugeSource(of agent: Agent) -> GaugeSource {
         takeUsage(of: agent)
         return GaugeSource(
-            cluster: self, agent: agent, runtime: runtimeGauges(of: agent), usage: agent.server?.usage.latest?())
+            cluster: self,
+            agent: agent,
+            runtime: runtimeGauges(of: agent),
+            usage: agent.server?.usage.latest?()
+        )
     }
 
     func runtimeGauges(of agent: Agent) -> RuntimeGauges {
         let store = agent.server?.store
         let objects = store.map { $0.catalog.nodes.count + $0.catalog.services.count + $0.kv.pairs.count } ?? 0
-        return RuntimeGauges(objects: objects, openRequests: requests.open.count, startedAt: agent.startedAt, now: now)
+        return RuntimeGauges(
+            objects: objects,
+            openRequests: requests.open.count,
+            startedAt: agent.startedAt,
+            now: now
+        )
     }
 
     /// Returns the number of agents with a gRPC connection to a server: itself, and the client agents that use it.
@@ -105,17 +127,28 @@ extension Cluster {
     /// Adds the work that the simulation skips, such as heartbeats, to the metrics.
     private func addPeriodicWork(of agent: Agent, where isWanted: (Metric) -> Bool = { _ in true }) {
         let current = Metrics.start(of: agent.metrics.latestInterval(at: now) + 1)
-        let times = [current - Metrics.interval, current].map { $0 - .nanoseconds(1) }.filter { $0 > agent.startedAt }
+        let times = [current - Metrics.interval, current]
+            .map { $0 - .nanoseconds(1) }
+            .filter { $0 > agent.startedAt }
         let group = agent.server?.raft.membership.latest.servers.map(\.id) ?? []
         let others: [ServerID?] = group.filter { $0 != agent.server?.id }
         let format = logFormat(of: agent)
+
         for work in PeriodicWork.all where isWanted(work.event.metric) {
-            if let needed = work.format, needed != format { continue }
+            if let needed = work.format, needed != format {
+                continue
+            }
+
             for peer in work.isForEachPeer ? others : [ServerID?.none] {
                 let key = MetricsKey(work.event, work.values + (peer.map { [$0.name] } ?? []))
                 let value = work.value ?? work.event.metric.work + delay(of: work, to: peer, at: agent)
                 for time in times + [now] where time <= now {
-                    agent.metrics.raise(key, to: total(of: work, at: agent, by: time), value: value, at: time)
+                    agent.metrics.raise(
+                        key,
+                        to: total(of: work, at: agent, by: time),
+                        value: value,
+                        at: time
+                    )
                 }
             }
         }
@@ -128,12 +161,15 @@ extension Cluster {
             // The first run is immediate, when the agent meets another member.
             let isFirst = duration > .zero && (activity == .inLAN || activity == .inWAN)
             return Int(duration.nanoseconds / interval.nanoseconds) + (isFirst ? 1 : 0)
-        case .entry: return agent.server?.entriesSinceStart(by: time) ?? 0
+        case .entry:
+            return agent.server?.entriesSinceStart(by: time) ?? 0
         case .ownEntry:
             guard let raft = agent.server?.raft, raft.isLeader else { return 0 }
             return max(0, Int(raft.log.lastIndex(by: time)) - Int(raft.firstOwnIndex) + 1)
-        case .entryRead: return agent.server?.entriesRead(checkedAt: lastCheck(of: agent, before: time)) ?? 0
-        case .collection: return runtimeGauges(of: agent).collections
+        case .entryRead:
+            return agent.server?.entriesRead(checkedAt: lastCheck(of: agent, before: time)) ?? 0
+        case .collection:
+            return runtimeGauges(of: agent).collections
         }
     }
 
@@ -157,6 +193,7 @@ extension Cluster {
         } else if let peer {
             delay = roundTrip(from: agent, to: peer)
         }
+
         return Double(delay.nanoseconds) / 1_000_000
     }
 

@@ -13,54 +13,61 @@ enum SimulatedHardware {
     static let files: UInt64 = 1_310_720
     static let usedFiles: UInt64 = 65_536
 
-    static func percent(_ part: UInt64, of whole: UInt64) -> Double { Double(part) / Double(whole) * 100 }
+    static func percent(_ part: UInt64, of whole: UInt64) -> Double {
+        Double(part) / Double(whole) * 100
+    }
 }
 
 extension Gauge {
     // swift-format-ignore
     /// The metrics that `telemetry.enable_host_metrics` turns on.
     static let host: [Gauge] = [
-        host("memory.total", "Bytes of memory") { _ in Double(Hardware.memory) },
-        host("memory.available", "Bytes of memory that programs can get") { _ in
-            Double(Hardware.memory - Hardware.usedMemory)
-        },
-        host("memory.free", "Bytes of unused memory") { _ in Double(Hardware.freeMemory) },
-        host("memory.used", "Bytes of memory in use") { _ in Double(Hardware.usedMemory) },
-        host("memory.used_percent", "Share of the memory in use") { _ in
-            Hardware.percent(Hardware.usedMemory, of: Hardware.memory)
-        },
-        host("cpu.total", "Share of the processor's time in use", label: ("cpu", "cpu0")) { _ in 2 },
-        host("cpu.user", "Share of the processor's time for programs", label: ("cpu", "cpu0")) { _ in 1.5 },
-        host("cpu.idle", "Share of the processor's time without work", label: ("cpu", "cpu0")) { _ in 98 },
-        host("cpu.iowait", "Share of the processor's time spent waiting for disks", label: ("cpu", "cpu0")) { _ in 0 },
-        host("cpu.system", "Share of the processor's time for the system", label: ("cpu", "cpu0")) { _ in 0.5 },
-        host("disk.size", "Bytes of the disk", label: disk) { _ in Double(Hardware.disk) },
-        host("disk.used", "Bytes of the disk in use", label: disk) { _ in Double(Hardware.usedDisk) },
-        host("disk.available", "Free bytes of the disk", label: disk) { _ in Double(Hardware.disk - Hardware.usedDisk)
-        },
-        host("disk.used_percent", "Share of the disk in use", label: disk) { _ in
-            Hardware.percent(Hardware.usedDisk, of: Hardware.disk)
-        },
-        host("disk.inodes_percent", "Share of the disk's files in use", label: disk) { _ in
-            Hardware.percent(Hardware.usedFiles, of: Hardware.files)
-        },
-        host("uptime", "Seconds since the machine started") {
-            Double(($0.now - $0.cluster.machines.startedAt).nanoseconds / 1_000_000_000)
-        },
-    ]
+host("memory.total", "Bytes of memory") { _ in Double(Hardware.memory) },
+host("memory.available", "Bytes of memory that programs can get") { _ in
+Double(Hardware.memory - Hardware.usedMemory)
+},
+host("memory.free", "Bytes of unused memory") { _ in Double(Hardware.freeMemory) },
+host("memory.used", "Bytes of memory in use") { _ in Double(Hardware.usedMemory) },
+host("memory.used_percent", "Share of the memory in use") { _ in
+Hardware.percent(Hardware.usedMemory, of: Hardware.memory)
+},
+host("cpu.total", "Share of the processor's time in use", label: ("cpu", "cpu0")) { _ in 2 },
+host("cpu.user", "Share of the processor's time for programs", label: ("cpu", "cpu0")) { _ in 1.5 },
+host("cpu.idle", "Share of the processor's time without work", label: ("cpu", "cpu0")) { _ in 98 },
+host("cpu.iowait", "Share of the processor's time spent waiting for disks", label: ("cpu", "cpu0")) { _ in 0 },
+host("cpu.system", "Share of the processor's time for the system", label: ("cpu", "cpu0")) { _ in 0.5 },
+host("disk.size", "Bytes of the disk", label: disk) { _ in Double(Hardware.disk) },
+host("disk.used", "Bytes of the disk in use", label: disk) { _ in Double(Hardware.usedDisk) },
+host("disk.available", "Free bytes of the disk", label: disk) { _ in
+Double(Hardware.disk - Hardware.usedDisk)
+},
+host("disk.used_percent", "Share of the disk in use", label: disk) { _ in
+Hardware.percent(Hardware.usedDisk, of: Hardware.disk)
+},
+host("disk.inodes_percent", "Share of the disk's files in use", label: disk) { _ in
+Hardware.percent(Hardware.usedFiles, of: Hardware.files)
+},
+host("uptime", "Seconds since the machine started") {
+Double(($0.now - $0.cluster.machines.startedAt).nanoseconds / 1_000_000_000)
+},
+]
 
     private typealias Hardware = SimulatedHardware
     private static let disk = ("path", "")
 
     /// - Parameter label: a label and its value. The value of `path` is the data directory.
     private static func host(
-        _ name: String, _ help: String, label: (name: String, value: String)? = nil,
+        _ name: String,
+        _ help: String,
+        label: (name: String, value: String)? = nil,
         _ value: @escaping @Sendable (GaugeSource) -> Double
     ) -> Gauge {
         .agent("host." + name, help, labels: label.map { [$0.name] } ?? [], from: .use) { source in
             let configuration = source.agent.configuration
             guard configuration.telemetry.enableHostMetrics else { return [] }
-            let labelValue = label.map { [$0.name == "path" ? configuration.identity.dataDirectory : $0.value] }
+            let labelValue = label.map {
+                [$0.name == "path" ? configuration.identity.dataDirectory : $0.value]
+            }
             return [Reading(values: labelValue ?? [], value: value(source))]
         }
     }
@@ -68,72 +75,84 @@ extension Gauge {
     // swift-format-ignore
     /// What Go's client library for Prometheus adds. The names have no prefix, and JSON lacks them.
     static let process: [Gauge] = [
-        .process("go_gc_duration_seconds", "Seconds of a garbage collection", .summary, labels: ["quantile"]) {
+.process("go_gc_duration_seconds", "Seconds of a garbage collection", .summary, labels: ["quantile"]) {
             let pause = Double(RuntimeGauges.pause) / 1e9
-            return [("0", 0.1), ("0.25", 0.4), ("0.5", 0.9), ("0.75", 1.4), ("1", 3)].map { quantile, share in
-                Reading(values: [quantile], value: pause * share)
-            } + [
-                Reading(values: ["_sum"], value: pause * Double($0.runtime.collections)),
-                Reading(values: ["_count"], value: Double($0.runtime.collections)),
-            ]
+            return [
+("0", 0.1),
+("0.25", 0.4),
+("0.5", 0.9),
+("0.75", 1.4),
+("1", 3)
+].map { quantile, share in Reading(values: [quantile], value: pause * share) } + [
+Reading(values: ["_sum"], value: pause * Double($0.runtime.collections)),
+Reading(values: ["_count"], value: Double($0.runtime.collections)),
+]
         },
-        .process("go_info", "Always 1; the label says the version of Go", labels: ["version"]) {
-            [Reading(values: [$0.agent.identity.release.build.compiler], value: 1)]
-        },
-        number("go_goroutines", "Goroutines") { $0.goroutines }, number("go_threads", "Threads") { _ in 10 },
-        number("go_memstats_alloc_bytes", "Bytes in use") { $0.allocatedBytes },
-        number("go_memstats_alloc_bytes_total", "Bytes taken since the start", .counter) { $0.mallocs * 160 },
-        number("go_memstats_buck_hash_sys_bytes", "Bytes of the profiler") { _ in 1_479_582 },
-        number("go_memstats_frees_total", "Objects freed since the start", .counter) { $0.frees },
-        number("go_memstats_gc_sys_bytes", "Bytes of the garbage collector") { $0.systemBytes / 13 },
-        number("go_memstats_heap_alloc_bytes", "Bytes in use on the heap") { $0.allocatedBytes },
-        number("go_memstats_heap_idle_bytes", "Bytes of the heap that wait for use") {
-            $0.heapBytes - $0.allocatedBytes * 9 / 8
-        },
-        number("go_memstats_heap_inuse_bytes", "Bytes of the heap that are in use") { $0.allocatedBytes * 9 / 8 },
-        number("go_memstats_heap_objects", "Objects in use") { $0.heapObjects },
-        number("go_memstats_heap_released_bytes", "Bytes given back to the system") { _ in 4_825_088 },
-        number("go_memstats_heap_sys_bytes", "Bytes of the heap") { $0.heapBytes },
-        number("go_memstats_last_gc_time_seconds", "When the last garbage collection ended") {
-            Int($0.lastCollection.seconds)
-        },
-        number("go_memstats_lookups_total", "Always zero", .counter) { _ in 0 },
-        number("go_memstats_mallocs_total", "Objects made since the start", .counter) { $0.mallocs },
-        number("go_memstats_mcache_inuse_bytes", "Bytes of the allocator's cache in use") { _ in 4592 },
-        number("go_memstats_mcache_sys_bytes", "Bytes of the allocator's cache") { _ in 16_072 },
-        number("go_memstats_mspan_inuse_bytes", "Bytes of the allocator's lists in use") { $0.allocatedBytes / 67 },
-        number("go_memstats_mspan_sys_bytes", "Bytes of the allocator's lists") { $0.allocatedBytes / 53 },
-        number("go_memstats_next_gc_bytes", "Bytes in use at which the next garbage collection begins") {
-            $0.allocatedBytes * 7 / 4
-        },
-        number("go_memstats_other_sys_bytes", "Other bytes taken from the system") { _ in 645_426 },
-        number("go_memstats_stack_inuse_bytes", "Bytes of stacks in use") { $0.goroutines * 7168 },
-        number("go_memstats_stack_sys_bytes", "Bytes of stacks") { $0.goroutines * 7168 },
-        number("go_memstats_sys_bytes", "Bytes taken from the system") { $0.systemBytes },
-        .process("process_cpu_seconds_total", "Seconds of the processor used", .counter) {
-            .only(0.4 + Double(($0.now - $0.runtime.startedAt).nanoseconds / 10_000_000) / 5000)
-        },
-        number("process_max_fds", "Files that may be open") { _ in 20_000 },
-        number("process_open_fds", "Open files and connections") { 28 + $0.openRequests },
-        number("process_resident_memory_bytes", "Bytes in memory") { $0.systemBytes + 60 << 20 },
-        .process("process_start_time_seconds", "When the process started") {
-            .only(Double($0.runtime.startedAt.nanoseconds / 10_000_000) / 100)
-        },
-        number("process_virtual_memory_bytes", "Bytes of address space") { $0.systemBytes + 1900 << 20 },
-        .process("process_virtual_memory_max_bytes", "Bytes of address space that may be used") { _ in
-            .only(1.8446744073709552e19)
-        },
-    ]
+.process("go_info", "Always 1; the label says the version of Go", labels: ["version"]) {
+[Reading(values: [$0.agent.identity.release.build.compiler], value: 1)]
+},
+number("go_goroutines", "Goroutines") { $0.goroutines },
+number("go_threads", "Threads") { _ in 10 },
+number("go_memstats_alloc_bytes", "Bytes in use") { $0.allocatedBytes },
+number("go_memstats_alloc_bytes_total", "Bytes taken since the start", .counter) { $0.mallocs * 160 },
+number("go_memstats_buck_hash_sys_bytes", "Bytes of the profiler") { _ in 1_479_582 },
+number("go_memstats_frees_total", "Objects freed since the start", .counter) { $0.frees },
+number("go_memstats_gc_sys_bytes", "Bytes of the garbage collector") { $0.systemBytes / 13 },
+number("go_memstats_heap_alloc_bytes", "Bytes in use on the heap") { $0.allocatedBytes },
+number("go_memstats_heap_idle_bytes", "Bytes of the heap that wait for use") {
+$0.heapBytes - $0.allocatedBytes * 9 / 8
+},
+number("go_memstats_heap_inuse_bytes", "Bytes of the heap that are in use") { $0.allocatedBytes * 9 / 8 },
+number("go_memstats_heap_objects", "Objects in use") { $0.heapObjects },
+number("go_memstats_heap_released_bytes", "Bytes given back to the system") { _ in 4_825_088 },
+number("go_memstats_heap_sys_bytes", "Bytes of the heap") { $0.heapBytes },
+number("go_memstats_last_gc_time_seconds", "When the last garbage collection ended") { Int($0.lastCollection.seconds) },
+number("go_memstats_lookups_total", "Always zero", .counter) { _ in 0 },
+number("go_memstats_mallocs_total", "Objects made since the start", .counter) { $0.mallocs },
+number("go_memstats_mcache_inuse_bytes", "Bytes of the allocator's cache in use") { _ in 4592 },
+number("go_memstats_mcache_sys_bytes", "Bytes of the allocator's cache") { _ in 16_072 },
+number("go_memstats_mspan_inuse_bytes", "Bytes of the allocator's lists in use") { $0.allocatedBytes / 67 },
+number("go_memstats_mspan_sys_bytes", "Bytes of the allocator's lists") { $0.allocatedBytes / 53 },
+number("go_memstats_next_gc_bytes", "Bytes in use at which the next garbage collection begins") { $0.allocatedBytes * 7 / 4 },
+number("go_memstats_other_sys_bytes", "Other bytes taken from the system") { _ in 645_426 },
+number("go_memstats_stack_inuse_bytes", "Bytes of stacks in use") { $0.goroutines * 7168 },
+number("go_memstats_stack_sys_bytes", "Bytes of stacks") { $0.goroutines * 7168 },
+number("go_memstats_sys_bytes", "Bytes taken from the system") { $0.systemBytes },
+.process("process_cpu_seconds_total", "Seconds of the processor used", .counter) {
+.only(0.4 + Double(($0.now - $0.runtime.startedAt).nanoseconds / 10_000_000) / 5000)
+},
+number("process_max_fds", "Files that may be open") { _ in 20_000 },
+number("process_open_fds", "Open files and connections") { 28 + $0.openRequests },
+number("process_resident_memory_bytes", "Bytes in memory") { $0.systemBytes + 60 << 20 },
+.process("process_start_time_seconds", "When the process started") {
+.only(Double($0.runtime.startedAt.nanoseconds / 10_000_000) / 100)
+},
+number("process_virtual_memory_bytes", "Bytes of address space") { $0.systemBytes + 1900 << 20 },
+.process("process_virtual_memory_max_bytes", "Bytes of address space that may be used") { _ in
+.only(1.8446744073709552e19)
+},
+]
 
     private static func process(
-        _ name: String, _ help: String, _ kind: Metric.Kind = .gauge, labels: [String] = [],
+        _ name: String,
+        _ help: String,
+        _ kind: Metric.Kind = .gauge,
+        labels: [String] = [],
         _ read: @escaping @Sendable (GaugeSource) -> [Reading]
-    ) -> Gauge { .agent(name, help, kind, labels: labels, from: .use, read) }
+    ) -> Gauge {
+        .agent(name, help, kind, labels: labels, from: .use, read)
+    }
 
     private static func number(
-        _ name: String, _ help: String, _ kind: Metric.Kind = .gauge,
+        _ name: String,
+        _ help: String,
+        _ kind: Metric.Kind = .gauge,
         _ number: @escaping @Sendable (RuntimeGauges) -> Int
-    ) -> Gauge { process(name, help, kind) { .only(number($0.runtime)) } }
+    ) -> Gauge {
+        process(name, help, kind) { .only(number($0.runtime)) }
+    }
 }
 
-extension RuntimeGauges { fileprivate var heapBytes: Int { systemBytes * 17 / 20 } }
+extension RuntimeGauges {
+    fileprivate var heapBytes: Int { systemBytes * 17 / 20 }
+}

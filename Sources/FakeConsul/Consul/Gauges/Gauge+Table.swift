@@ -10,120 +10,159 @@ extension Gauge {
 
     // swift-format-ignore
     private static let agents: [Gauge] = [
-        .agent(
-            "agent.tls.cert.expiry", "Seconds until the agent's certificate ends",
-            labels: ["datacenter", "node", "partition", "role"]
-        ) { $0.secondsLeftOfCertificate },
-        .agent("cache.entries_count", "Answers in the agent's cache", old: true) {
-            .only($0.agent.cache.count + ($0.agent.server == nil ? 0 : 1))
-        },
-        .agent("grpc.client.connections", "gRPC connections to servers", labels: ["server_type"]) { _ in
-            [Reading(values: ["internal"], value: 1)]
-        },
-        .agent(
-            "leaf-certs.cert_expiry", "Seconds until a service's certificate ends", labels: leafLabels, from: .use
-        ) { source in
-            source.leaves { leaf, time in leaf.notAfter.map { (nil, Double($0 - time.seconds)) } }
-        },
-        .agent(
-            "leaf-certs.cert_renewal_failure", "1 if the last renewal of a service's certificate failed",
-            labels: leafLabels + ["reason"], from: .use
-        ) { $0.leaves { leaf, _ in (leaf.failure, leaf.failure == nil ? 0 : 1) } },
-        .agent(
-            "leaf-certs.consecutive_rate_limit_errors", "Renewals in a row that hit the rate limit", from: .use
-        ) { source in
+.agent("agent.tls.cert.expiry", "Seconds until the agent's certificate ends", labels: ["datacenter", "node", "partition", "role"]) { $0.secondsLeftOfCertificate },
+.agent("cache.entries_count", "Answers in the agent's cache", old: true) {
+.only($0.agent.cache.count + ($0.agent.server == nil ? 0 : 1))
+},
+.agent("grpc.client.connections", "gRPC connections to servers", labels: ["server_type"]) { _ in
+[Reading(values: ["internal"], value: 1)]
+},
+.agent(
+"leaf-certs.cert_expiry",
+"Seconds until a service's certificate ends",
+labels: leafLabels,
+from: .use
+) { source in
+source.leaves { leaf, time in leaf.notAfter.map { (nil, Double($0 - time.seconds)) } }
+},
+.agent(
+"leaf-certs.cert_renewal_failure",
+"1 if the last renewal of a service's certificate failed",
+labels: leafLabels + ["reason"],
+from: .use
+) {
+$0.leaves { leaf, _ in (leaf.failure, leaf.failure == nil ? 0 : 1) }
+},
+.agent(
+"leaf-certs.consecutive_rate_limit_errors",
+"Renewals in a row that hit the rate limit",
+from: .use
+) { source in
             let limits = source.cluster.mesh.leaves(source.agent).compactMap(\.lastRateLimit)
             guard let last = limits.max(by: { $0.time < $1.time }) else { return [] }
             return .only(Double(last.consecutiveErrors), updated: last.time)
         },
-        .agent("leaf-certs.entries_count", "Leaf certificates that the agent holds", from: .use) { source in
+.agent("leaf-certs.entries_count", "Leaf certificates that the agent holds", from: .use) { source in
             let count = source.cluster.mesh.leaves(source.agent).count + (source.agent.server == nil ? 0 : 1)
             return count == 0 ? [] : .only(count)
         },
-        .agent(
-            "memberlist.health.score", "0 to 8: how much the agent doubts its own network", labels: ["network"],
-            from: .use
-        ) { $0.healthScore },
-        .agent("memberlist.node.instances", "Members by state", labels: ["network", "node_state"], from: .use) {
-            $0.memberStates
-        },
-        .agent("memberlist.size.local", "No size: Consul reads the wrong bytes", labels: ["network"], from: .use) {
-            source in
-            source.memberStates.filter { $0.values[1] == "alive" }.map {
-                Reading(values: [$0.values[0]], value: 2_208_582_144)
-            }
-        },
-        .agent("runtime.alloc_bytes", "Bytes in use", from: .use) { .only($0.runtime.allocatedBytes) },
-        .agent("runtime.free_count", "Objects freed since the start", from: .use) { .only($0.runtime.frees) },
-        .agent("runtime.heap_objects", "Objects in use", from: .use) { .only($0.runtime.heapObjects) },
-        .agent("runtime.malloc_count", "Objects made since the start", from: .use) { .only($0.runtime.mallocs) },
-        .agent("runtime.num_goroutines", "Goroutines", from: .use) { .only($0.runtime.goroutines) },
-        .agent("runtime.sys_bytes", "Bytes taken from the system", from: .use) { .only($0.runtime.systemBytes) },
-        .agent("runtime.total_gc_pause_ns", "Nanoseconds spent in garbage collection", from: .use) {
-            .only($0.runtime.collections * RuntimeGauges.pause)
-        },
-        .agent("runtime.total_gc_runs", "Garbage collections", from: .use) { .only($0.runtime.collections) },
-    ]
+.agent("memberlist.health.score", "0 to 8: how much the agent doubts its own network", labels: ["network"], from: .use) { $0.healthScore },
+.agent("memberlist.node.instances", "Members by state", labels: ["network", "node_state"], from: .use) { $0.memberStates },
+.agent(
+"memberlist.size.local",
+"No size: Consul reads the wrong bytes",
+labels: ["network"],
+from: .use
+) { source in
+source.memberStates
+.filter { $0.values[1] == "alive" }
+.map { Reading(values: [$0.values[0]], value: 2_208_582_144) }
+},
+.agent("runtime.alloc_bytes", "Bytes in use", from: .use) { .only($0.runtime.allocatedBytes) },
+.agent("runtime.free_count", "Objects freed since the start", from: .use) { .only($0.runtime.frees) },
+.agent("runtime.heap_objects", "Objects in use", from: .use) { .only($0.runtime.heapObjects) },
+.agent("runtime.malloc_count", "Objects made since the start", from: .use) { .only($0.runtime.mallocs) },
+.agent("runtime.num_goroutines", "Goroutines", from: .use) { .only($0.runtime.goroutines) },
+.agent("runtime.sys_bytes", "Bytes taken from the system", from: .use) { .only($0.runtime.systemBytes) },
+.agent("runtime.total_gc_pause_ns", "Nanoseconds spent in garbage collection", from: .use) {
+.only($0.runtime.collections * RuntimeGauges.pause)
+},
+.agent("runtime.total_gc_runs", "Garbage collections", from: .use) { .only($0.runtime.collections) },
+]
 
     // MARK: Servers
 
     // swift-format-ignore
     private static let servers: [Gauge] = [
-        .server("autopilot.failure_tolerance", "Voters that may still fail without an outage", from: .serverStart) {
-            .only($0.cluster.autopilotState(of: $1).failureTolerance)
-        },
-        .server("autopilot.healthy", "1 if all servers are healthy, as this one sees them", from: .serverStart) {
-            .only($0.cluster.autopilotState(of: $1).isHealthy ? 1 : 0)
-        },
-        .server("grpc.server.connections", "gRPC connections of agents", labels: ["server_type"]) { source, _ in
-            [Reading(values: ["internal"], value: Double(source.cluster.streamingClients(of: source.agent)))]
-        },
-        .server("grpc.server.streams", "gRPC streams of agents", labels: ["server_type"]) { _, _ in [] },
-        .server(
-            "leader.replication.*.index", "Index up to which a secondary datacenter has copied", of: .leader,
-            words: replicated
-        ) { _, server in server.copied.map { Reading(values: [$0.kind], value: Double($0.index)) } },
-        .server(
-            "leader.replication.*.status", "1 while copying from the primary datacenter works", of: .leader,
-            words: replicated
-        ) { _, server in
+.server(
+"autopilot.failure_tolerance",
+"Voters that may still fail without an outage",
+from: .serverStart
+) {
+.only($0.cluster.autopilotState(of: $1).failureTolerance)
+},
+.server("autopilot.healthy", "1 if all servers are healthy, as this one sees them", from: .serverStart) {
+.only($0.cluster.autopilotState(of: $1).isHealthy ? 1 : 0)
+},
+.server("grpc.server.connections", "gRPC connections of agents", labels: ["server_type"]) { source, _ in
+[Reading(values: ["internal"], value: Double(source.cluster.streamingClients(of: source.agent)))]
+},
+.server("grpc.server.streams", "gRPC streams of agents", labels: ["server_type"]) { _, _ in [] },
+.server(
+"leader.replication.*.index",
+"Index up to which a secondary datacenter has copied",
+of: .leader,
+words: replicated
+) { _, server in
+server.copied.map { Reading(values: [$0.kind], value: Double($0.index)) }
+},
+.server(
+"leader.replication.*.status",
+"1 while copying from the primary datacenter works",
+of: .leader,
+words: replicated
+) { _, server in
             let works = server.leadership?.aclReplicator?.status.lastErrorMessage.isEmpty ?? true
             return server.copied.map { Reading(values: [$0.kind], value: works ? 1 : 0) }
         },
-        .server(
-            "mesh.active-root-ca.expiry", "Seconds until the mesh's root certificate ends; NaN on followers",
-            labels: ["datacenter"], of: .leader, from: .serverStart
-        ) { $0.secondsLeft(of: $1) { $0.notAfter } },
-        .server(
-            "mesh.active-signing-ca.expiry", "Seconds until the certificate that signs leaves ends; NaN on followers",
-            labels: ["datacenter"], of: .leader, from: .serverStart
-        ) { $0.secondsLeft(of: $1) { $0.signingNotAfter } },
-        .server(
-            "peering.exported_services", "Services exported to a peer", labels: ["peer_id", "peer_name"], of: .leader,
-            from: .serverStart, old: true
-        ) { source, _ in source.peerings { $0.status.exportedServices?.count ?? 0 } },
-        .server(
-            "peering.healthy", "1 while the stream to a peer works", labels: ["peer_id", "peer_name"], of: .leader,
-            from: .serverStart, old: true
-        ) { source, _ in source.peerings { $0.peering.state == .active ? 1 : 0 } },
-        .server("rpc.queries_blocking", "Blocking queries that wait on the server") { source, _ in
-            .only(source.cluster.parked.count(on: source.agent.number))
-        },
-        .server("server.isLeader", "1 on the leader, up to ten seconds late") { source, server in
-            .only(server.leaderGauge.value(at: source.now) ? 1 : 0)
-        },
-        .server("session_ttl.active", "Sessions with a TTL", of: .leader) {
-            .only($1.leadership?.sessions?.count ?? 0)
-        },
-        .server("version", "Always 1; the labels say the version", labels: ["pre_release", "version"]) { source, _ in
-            [Reading(values: ["", source.agent.identity.release.description], value: 1)]
-        },
-        .server("xds.server.idealStreamsMax", "Streams to proxies that the server should have", from: .serverStart) {
-            _, _ in []
-        },
-        .server("xds.server.streams", "Streams to proxies", labels: ["version"]) { _, _ in [] },
-        .server("xds.server.streamsUnauthenticated", "Streams to proxies without a token") { _, _ in [] },
-    ]
+.server(
+"mesh.active-root-ca.expiry",
+"Seconds until the mesh's root certificate ends; NaN on followers",
+labels: ["datacenter"],
+of: .leader,
+from: .serverStart
+) {
+$0.secondsLeft(of: $1) { $0.notAfter }
+},
+.server(
+"mesh.active-signing-ca.expiry",
+"Seconds until the certificate that signs leaves ends; NaN on followers",
+labels: ["datacenter"],
+of: .leader,
+from: .serverStart
+) {
+$0.secondsLeft(of: $1) { $0.signingNotAfter }
+},
+.server(
+"peering.exported_services",
+"Services exported to a peer",
+labels: ["peer_id", "peer_name"],
+of: .leader,
+from: .serverStart,
+old: true
+) { source, _ in
+source.peerings { $0.status.exportedServices?.count ?? 0 }
+},
+.server(
+"peering.healthy",
+"1 while the stream to a peer works",
+labels: ["peer_id", "peer_name"],
+of: .leader,
+from: .serverStart,
+old: true
+) { source, _ in
+source.peerings { $0.peering.state == .active ? 1 : 0 }
+},
+.server("rpc.queries_blocking", "Blocking queries that wait on the server") { source, _ in
+.only(source.cluster.parked.count(on: source.agent.number))
+},
+.server("server.isLeader", "1 on the leader, up to ten seconds late") { source, server in
+.only(server.leaderGauge.value(at: source.now) ? 1 : 0)
+},
+.server("session_ttl.active", "Sessions with a TTL", of: .leader) {
+.only($1.leadership?.sessions?.count ?? 0)
+},
+.server(
+"version",
+"Always 1; the labels say the version",
+labels: ["pre_release", "version"]
+) { source, _ in
+[Reading(values: ["", source.agent.identity.release.description], value: 1)]
+},
+.server("xds.server.idealStreamsMax", "Streams to proxies that the server should have", from: .serverStart) { _, _ in [] },
+.server("xds.server.streams", "Streams to proxies", labels: ["version"]) { _, _ in [] },
+.server("xds.server.streamsUnauthenticated", "Streams to proxies without a token") { _, _ in [] },
+]
 
     private static let replicated = [
         "acl-policies", "acl-roles", "acl-tokens", "config-entries", "federation-state", "namespaces",
@@ -140,23 +179,37 @@ extension Gauge {
 
     // swift-format-ignore
     /// - Parameter prefix: Not empty for the deprecated names.
-    private static func totals(_ prefix: String) -> [Gauge] { [
-        number(prefix + "members.clients", "Client agents that are alive") { $0.clients },
-        number(prefix + "members.servers", "Servers that are alive") { $0.servers },
-        number(prefix + "state.kv_entries", "Keys in the key-value store") { $0.keys },
-        number(prefix + "state.nodes", "Nodes in the catalog") { $0.services.nodes },
-        number(prefix + "state.peerings", "Peerings") { $0.peerings },
-        number(prefix + "state.service_instances", "Instances of services") { $0.services.instances },
-        number(prefix + "state.services", "Services, by name") { $0.services.services },
-        .server(prefix + "state.config_entries", "Configuration entries by kind", labels: ["datacenter", "kind"]) {
-            source, _ in source.usage { $0.configEntries }
-        },
-        .server(
-            prefix + "state.connect_instances", "Proxies, gateways and native services", labels: ["datacenter", "kind"]
-        ) { source, _ in source.usage { $0.services.connectInstances.pairs.map { (kind: $0.key, count: $0.value) } } },
-    ] }
+    private static func totals(_ prefix: String) -> [Gauge] {
+[
+number(prefix + "members.clients", "Client agents that are alive") { $0.clients },
+number(prefix + "members.servers", "Servers that are alive") { $0.servers },
+number(prefix + "state.kv_entries", "Keys in the key-value store") { $0.keys },
+number(prefix + "state.nodes", "Nodes in the catalog") { $0.services.nodes },
+number(prefix + "state.peerings", "Peerings") { $0.peerings },
+number(prefix + "state.service_instances", "Instances of services") { $0.services.instances },
+number(prefix + "state.services", "Services, by name") { $0.services.services },
+.server(
+prefix + "state.config_entries",
+"Configuration entries by kind",
+labels: ["datacenter", "kind"]
+) { source, _ in
+source.usage { $0.configEntries }
+},
+.server(
+prefix + "state.connect_instances",
+"Proxies, gateways and native services",
+labels: ["datacenter", "kind"]
+) { source, _ in
+source.usage { $0.services.connectInstances.pairs.map { (kind: $0.key, count: $0.value) } }
+},
+]
+}
 
-    private static func number(_ name: String, _ help: String, _ number: @escaping @Sendable (Usage) -> Int) -> Gauge {
+    private static func number(
+        _ name: String,
+        _ help: String,
+        _ number: @escaping @Sendable (Usage) -> Int
+    ) -> Gauge {
         .server(name, help, labels: ["datacenter"]) { source, _ in source.usage(number) }
     }
 
@@ -164,36 +217,48 @@ extension Gauge {
 
     // swift-format-ignore
     private static let raft: [Gauge] = [
-        .server("raft.applied_index", "Index of the last applied entry") { .only(Int($1.lastApplied)) },
-        .server("raft.last_index", "Index of the last entry in the log") { .only(Int($1.raft.log.lastIndex)) },
-        .server("raft.peers", "Servers in the group, set when it changes on the leader", of: .leader, from: .use) {
-            $1.raftPeers.map { .only(Double($0.count), updated: $0.since) } ?? []
-        },
-        .server("raft.commitNumLogs", "Entries committed at once", of: .leader, from: .use) { source, _ in
-            source.agent.metrics.lastWrite.map { .only(1, updated: $0) } ?? []
-        },
-        .server("raft.leader.dispatchNumLogs", "Entries written at once", of: .leader, from: .use) { source, _ in
-            source.agent.metrics.lastWrite.map { .only(1, updated: $0) } ?? []
-        },
-        .server("raft.leader.oldestLogAge", "Milliseconds since the oldest entry of the log", of: .leader) {
-            guard $1.isLeader, let entry = $1.raft.log[$1.raft.log.firstIndex], entry.index > 1 else { return .only(0) }
+.server("raft.applied_index", "Index of the last applied entry") { .only(Int($1.lastApplied)) },
+.server("raft.last_index", "Index of the last entry in the log") { .only(Int($1.raft.log.lastIndex)) },
+.server(
+"raft.peers",
+"Servers in the group, set when it changes on the leader",
+of: .leader,
+from: .use
+) {
+$1.raftPeers.map { .only(Double($0.count), updated: $0.since) } ?? []
+},
+.server("raft.commitNumLogs", "Entries committed at once", of: .leader, from: .use) { source, _ in
+source.agent.metrics.lastWrite.map { .only(1, updated: $0) } ?? []
+},
+.server("raft.leader.dispatchNumLogs", "Entries written at once", of: .leader, from: .use) { source, _ in
+source.agent.metrics.lastWrite.map { .only(1, updated: $0) } ?? []
+},
+.server("raft.leader.oldestLogAge", "Milliseconds since the oldest entry of the log", of: .leader) {
+            guard $1.isLeader,
+let entry = $1.raft.log[$1.raft.log.firstIndex],
+entry.index > 1 else {
+return .only(0)
+}
             return .only(Int(($0.now - entry.proposedAt).nanoseconds / 1_000_000))
         },
-        .server("raft.fsm.lastRestoreDuration", "Milliseconds that the last restore took") { _, server in
-            .only(server.raft.log.snapshot == nil ? 0 : 2)
-        },
-        .server("raft.wal.last_segment_age_seconds", "Seconds that it took to fill the last file", from: .serverStart) {
-            _, _ in []
-        },
-        file("freePageBytes", "Bytes of free pages") { _ in 16_384 },
-        file("freelistBytes", "Bytes of the list of free pages") { _ in 48 },
-        file("numFreePages", "Free pages") { _ in 0 }, file("numPendingPages", "Pages that will be free") { _ in 4 },
-        file("openReadTxn", "Reads under way") { _ in 0 },
-        file("txstats.pageAlloc", "Bytes of pages written") { $0 * 16_384 + 65_536 },
-        file("txstats.pageCount", "Pages written") { $0 * 4 + 16 },
-    ]
+.server("raft.fsm.lastRestoreDuration", "Milliseconds that the last restore took") { _, server in
+.only(server.raft.log.snapshot == nil ? 0 : 2)
+},
+.server("raft.wal.last_segment_age_seconds", "Seconds that it took to fill the last file", from: .serverStart) { _, _ in [] },
+file("freePageBytes", "Bytes of free pages") { _ in 16_384 },
+file("freelistBytes", "Bytes of the list of free pages") { _ in 48 },
+file("numFreePages", "Free pages") { _ in 0 },
+file("numPendingPages", "Pages that will be free") { _ in 4 },
+file("openReadTxn", "Reads under way") { _ in 0 },
+file("txstats.pageAlloc", "Bytes of pages written") { $0 * 16_384 + 65_536 },
+file("txstats.pageCount", "Pages written") { $0 * 4 + 16 },
+]
 
-    private static func file(_ name: String, _ help: String, _ value: @escaping @Sendable (Int) -> Int) -> Gauge {
+    private static func file(
+        _ name: String,
+        _ help: String,
+        _ value: @escaping @Sendable (Int) -> Int
+    ) -> Gauge {
         .server("raft.boltdb." + name, help + " in the log's file", from: .use) {
             guard $0.cluster.logFormat(of: $0.agent) == .boltDB else { return [] }
             return .only(value($1.entriesSinceStart(by: $0.now)))

@@ -8,21 +8,50 @@ struct Gauge: Sendable {
     let read: @Sendable (GaugeSource) -> [Reading]
 
     static func agent(
-        _ name: String, _ help: String, _ kind: Metric.Kind = .gauge, labels: [String] = [],
-        from beginning: Metric.Beginning = .start, old: Bool = false,
+        _ name: String,
+        _ help: String,
+        _ kind: Metric.Kind = .gauge,
+        labels: [String] = [],
+        from beginning: Metric.Beginning = .start,
+        old: Bool = false,
         _ read: @escaping @Sendable (GaugeSource) -> [Reading]
     ) -> Gauge {
-        let metric = Metric(kind, name, help, labels: labels, of: .agents, from: beginning, words: [], old: old)
+        let metric = Metric(
+            kind,
+            name,
+            help,
+            labels: labels,
+            of: .agents,
+            from: beginning,
+            words: [],
+            old: old
+        )
+
         return Gauge(metric: metric, read: read)
     }
 
     /// A gauge of all servers, or of the leader alone. Client agents show it as zero.
     static func server(
-        _ name: String, _ help: String, labels: [String] = [], of scope: Metric.Scope = .servers,
-        from beginning: Metric.Beginning = .start, words: [String] = [], old: Bool = false,
+        _ name: String,
+        _ help: String,
+        labels: [String] = [],
+        of scope: Metric.Scope = .servers,
+        from beginning: Metric.Beginning = .start,
+        words: [String] = [],
+        old: Bool = false,
         _ read: @escaping @Sendable (GaugeSource, Server) -> [Reading]
     ) -> Gauge {
-        let metric = Metric(.gauge, name, help, labels: labels, of: scope, from: beginning, words: words, old: old)
+        let metric = Metric(
+            .gauge,
+            name,
+            help,
+            labels: labels,
+            of: scope,
+            from: beginning,
+            words: words,
+            old: old
+        )
+
         return Gauge(metric: metric) { source in source.agent.server.map { read(source, $0) } ?? [] }
     }
 }
@@ -38,9 +67,13 @@ extension Metric {
         let missing = configuration.missingMetrics + (configuration.logFormat == .wal ? ["raft.boltdb."] : [])
         let filter = MetricsFilter(missing: missing)
         var metrics: [String: Metric] = [:]
+
         for metric in all where !metric.isOfProcess && filter.knows(metric.name) {
-            for name in metric.prometheusNames() { metrics[name] = metric }
+            for name in metric.prometheusNames() {
+                metrics[name] = metric
+            }
         }
+
         return metrics
     }
 }
@@ -68,12 +101,21 @@ struct GaugeSource {
 
     /// The number of members in each state, for each pool with more than one member.
     var memberStates: [Gauge.Reading] {
-        let pools = [("lan", cluster.members(seenBy: agent)), ("wan", cluster.wanMembers(seenBy: agent) ?? [])]
+        let pools = [
+            ("lan", cluster.members(seenBy: agent)),
+            ("wan", cluster.wanMembers(seenBy: agent) ?? []),
+        ]
+
         return pools.flatMap { network, members in
             guard members.count > 1 else { return [Gauge.Reading]() }
+
             let states: [(String, [Member.Status])] = [
-                ("alive", [.alive, .leaving]), ("dead", [.failed]), ("left", [.left]), ("suspect", []),
+                ("alive", [.alive, .leaving]),
+                ("dead", [.failed]),
+                ("left", [.left]),
+                ("suspect", []),
             ]
+
             return states.map { name, statuses in
                 let count = members.count { statuses.contains($0.status) }
                 return Gauge.Reading(values: [network, name], value: Double(count))
@@ -102,10 +144,15 @@ struct GaugeSource {
     func leaves(_ read: (LeafStatus, Instant) -> (reason: String?, value: Double)?) -> [Gauge.Reading] {
         cluster.mesh.leaves(agent).compactMap { leaf in
             guard let tried = leaf.triedAt else { return nil }
+
             let time = max(tried, lastCheck(every: .seconds(300), since: agent.startedAt))
             let labels = [agent.identity.datacenter, "", "default", "default", leaf.service]
             return read(leaf, time).map {
-                Gauge.Reading(values: labels + ($0.reason.map { [$0] } ?? []), value: $0.value, updated: time)
+                Gauge.Reading(
+                    values: labels + ($0.reason.map { [$0] } ?? []),
+                    value: $0.value,
+                    updated: time
+                )
             }
         }
     }
@@ -114,14 +161,26 @@ struct GaugeSource {
     /// the value is NaN. Since Consul 2, the value has a label, and the series without it stays at NaN.
     func secondsLeft(of server: Server, _ notAfter: (CARoot) -> Int64?) -> [GaugeReading] {
         let unknown = GaugeReading(value: .nan, updated: agent.startedAt)
-        guard watchesCertificates, let leadership = server.leadership, server.expiryGauge.hasValue(at: now),
-            let root = server.store.connect.activeRoot, let end = notAfter(root)
-        else { return [unknown] }
+        guard watchesCertificates,
+            let leadership = server.leadership,
+            server.expiryGauge.hasValue(at: now),
+            let root = server.store.connect.activeRoot,
+            let end = notAfter(root)
+        else {
+            return [unknown]
+        }
+
         let labels = agent.identity.release.has(.expiryLabels) ? [agent.identity.datacenter] : []
-        return (labels.isEmpty ? [] : [unknown]) + [secondsLeft(until: end, checkedSince: leadership.since, labels)]
+        return (labels.isEmpty ? [] : [unknown]) + [
+            secondsLeft(until: end, checkedSince: leadership.since, labels)
+        ]
     }
 
-    private func secondsLeft(until end: Int64, checkedSince start: Instant, _ labels: [String]) -> Gauge.Reading {
+    private func secondsLeft(
+        until end: Int64,
+        checkedSince start: Instant,
+        _ labels: [String]
+    ) -> Gauge.Reading {
         let checked = lastCheck(every: .seconds(3600), since: start)
         return Gauge.Reading(values: labels, value: Double(end - checked.seconds), updated: checked)
     }
@@ -142,7 +201,13 @@ extension Agent {
     /// The values of the labels of `agent.tls.cert.expiry`. Older releases have none.
     var certificateLabels: [String] {
         guard identity.release.has(.certificateMetrics) else { return [] }
-        return [identity.datacenter, identity.nodeName, "default", identity.isServer ? "server" : "client"]
+
+        return [
+            identity.datacenter,
+            identity.nodeName,
+            "default",
+            identity.isServer ? "server" : "client",
+        ]
     }
 }
 

@@ -12,10 +12,16 @@ extension GossipPool {
         passes += 1
         for id in circles.keys {
             guard let members = circles[id]?.members else { continue }
+
             var rest: [Int] = []
             for member in members {
-                if isGossiping(member) { rest.append(member) } else { participants[member].component = -1 - member }
+                if isGossiping(member) {
+                    rest.append(member)
+                } else {
+                    participants[member].component = -1 - member
+                }
             }
+
             let isWhole = connect(rest)
             circles[id]?.isWhole = isWhole
         }
@@ -33,15 +39,21 @@ extension GossipPool {
     /// Numbers the components of members of one circle. Returns true if there is only one.
     private mutating func connect(_ members: [Int]) -> Bool {
         // Restarted members that know nobody yet have no links among each other.
-        var rest = [true, false].map { knows in members.filter { participants[$0].knowsCircle == knows }[...] }
+        var rest = [true, false].map { knows in
+            members.filter { participants[$0].knowsCircle == knows }[...]
+        }
         while let first = rest.compactMap(\.first).min() {
             rest[participants[first].knowsCircle ? 0 : 1].removeFirst()
             participants[first].component = first
             var open = [first]
             var searched: Set<Int> = []
+
             while let member = open.popLast(), !rest[0].isEmpty || !rest[1].isEmpty {
                 // Members of one zone reach the same ones if they know everybody.
-                if knowsAll(member), !searched.insert(silence.zone(of: member)).inserted { continue }
+                if knowsAll(member), !searched.insert(silence.zone(of: member)).inserted {
+                    continue
+                }
+
                 for kind in 0..<(participants[member].knowsCircle ? 2 : 1) {
                     rest[kind].removeAll { other in
                         guard areLinked(member, other) else { return false }
@@ -52,10 +64,13 @@ extension GossipPool {
                 }
             }
         }
+
         return members.allSatisfy { participants[$0].component == members[0] }
     }
 
-    private func areLinked(_ a: Int, _ b: Int) -> Bool { !silence.contains(a, b) && (knows(b, a) || knows(a, b)) }
+    private func areLinked(_ a: Int, _ b: Int) -> Bool {
+        !silence.contains(a, b) && (knows(b, a) || knows(a, b))
+    }
 
     private func knowsAll(_ member: Int) -> Bool {
         participants[member].knowsCircle && strangers.isEmpty
@@ -72,20 +87,27 @@ extension GossipPool {
     mutating func reconcile(at now: Instant) {
         formComponents()
         spreadTags()
+
         for members in components() {
-            for member in members where resumedMembers.contains(member) { catchUp(member, with: members, at: now) }
+            for member in members where resumedMembers.contains(member) {
+                catchUp(member, with: members, at: now)
+            }
             scheduleReunions(among: members, at: now)
             scheduleEntries(among: members, at: now)
             detectMissing(by: members.filter { participants[$0].knowsCircle }, at: now)
         }
-        (resumedMembers, needsRound) = ([], false)
+
+        resumedMembers = []
+        needsRound = false
     }
 
     /// Reconciles after a member's change. Changes in the crowd wait for the next round, so that thousands of them
     /// cost no more than one.
     mutating func reconcile(after member: Int, at now: Instant) {
         guard participants[member].isInCrowd else { return reconcile(at: now) }
-        if !needsRound { queue.schedule(at: now + Self.roundInterval, .round) }
+        if !needsRound {
+            queue.schedule(at: now + Self.roundInterval, .round)
+        }
         needsRound = true
     }
 
@@ -104,13 +126,17 @@ extension GossipPool {
                 groups.append([member])
             }
         }
+
         return groups
     }
 
     private mutating func catchUp(_ member: Int, with members: [Int], at now: Instant) {
         guard participants[member].knowsCircle,
             let other = members.first(where: { $0 != member && participants[$0].knowsCircle })
-        else { return }
+        else {
+            return
+        }
+
         for subject in watchers(of: member, in: circle(of: member)) where subject != member && !canTalk(subject, member)
         {
             let news = status(of: subject, seenBy: other)
@@ -129,16 +155,24 @@ extension GossipPool {
                 guard let view = participants[observer].views[subject] else { continue }
                 guard canTalk(observer, subject) else {
                     // The two were about to meet, and have lost contact again.
-                    if case .contact? = view.step?.cause { cancelStep(of: observer, about: subject) }
+                    if case .contact? = view.step?.cause {
+                        cancelStep(of: observer, about: subject)
+                    }
                     continue
                 }
-                if case .suspicion? = view.step?.cause { cancelStep(of: observer, about: subject) }
+
+                if case .suspicion? = view.step?.cause {
+                    cancelStep(of: observer, about: subject)
+                }
+
                 guard view.status != .alive, !participants[subject].isLeaving else { continue }
                 guard participants[observer].views[subject]?.step == nil else { continue }
                 lost.append((observer, subject, view))
             }
         }
+
         guard !lost.isEmpty else { return }
+
         let reunion = now + delayOfReunion(lost, at: now)
         for (observer, subject, _) in lost {
             let isResumed = resumedMembers.contains(observer) || resumedMembers.contains(subject)
@@ -146,6 +180,7 @@ extension GossipPool {
                 isResumed ? now + GossipDelay.resume.draw(&random) : reunion + random.duration(upTo: .milliseconds(400))
             schedule(.alive, of: subject, seenBy: observer, at: due, because: .contact, now: now)
         }
+
         spreadDepartures(among: members, at: reunion, now: now)
     }
 
@@ -154,14 +189,20 @@ extension GossipPool {
     /// A member that was cut off alone often misses that gossip, and also has to wait for the next attempt to
     /// reconnect. The odds are fitted to measurements: at least 6 of 23 such members needed 13 to 32 seconds.
     private mutating func delayOfReunion(_ lost: [LostMember], at now: Instant) -> Duration {
-        let areTold = lost.contains { $0.view.status != .none && now - $0.view.since < timings.gossipToTheDead }
+        let areTold = lost.contains {
+            $0.view.status != .none && now - $0.view.since < timings.gossipToTheDead
+        }
         if areTold {
             let wasAlone = [lost[0].observer, lost[0].subject].contains { member in
                 !resumedMembers.contains(member) && lost.allSatisfy { $0.observer == member || $0.subject == member }
             }
             guard wasAlone else { return GossipDelay.groupReunion.draw(&random) }
-            if random.chance(Ratio(1, in: 2)) { return GossipDelay.reunion.draw(&random) }
+
+            if random.chance(Ratio(1, in: 2)) {
+                return GossipDelay.reunion.draw(&random)
+            }
         }
+
         return random.duration(upTo: timings.reconnectInterval) + GossipDelay.afterReconnect.draw(&random)
     }
 
@@ -169,10 +210,14 @@ extension GossipPool {
         let circle = circle(of: members[0])
         for subject in circle.members where !canTalk(subject, members[0]) {
             let observers = watchers(of: subject, in: circle).filter { canTalk($0, members[0]) }
-            guard observers.contains(where: { status(of: subject, seenBy: $0) == .left }) else { continue }
+            guard observers.contains(where: { status(of: subject, seenBy: $0) == .left }) else {
+                continue
+            }
+
             for observer in observers {
                 switch status(of: subject, seenBy: observer) {
-                case .none, .left: continue
+                case .none, .left:
+                    continue
                 case .alive, .leaving, .failed:
                     schedule(.left, of: subject, seenBy: observer, at: due, because: .word, now: now)
                 }
@@ -194,15 +239,20 @@ extension GossipPool {
     /// Detects members that some observers see as alive but cannot reach. The observers can talk to each other.
     mutating func detectMissing(by observers: [Int], at now: Instant) {
         guard let first = observers.first else { return }
+
         let followed = observers.filter { !participants[$0].isInCrowd }
         var censuses: [Int: Census] = [:]
         for subject in circle(of: first).members where !canTalk(first, subject) {
             let isInCrowd = participants[subject].isInCrowd
-            let searching = (isInCrowd ? followed : observers).filter { needsDetection(subject, by: $0, at: now) }
+            let searching = (isInCrowd ? followed : observers).filter {
+                needsDetection(subject, by: $0, at: now)
+            }
             guard !searching.isEmpty, !isDetecting(of: subject, by: searching) else { continue }
+
             for observer in searching where censuses[observer] == nil {
                 censuses[observer] = census(by: observer, at: now)
             }
+
             let crowd = isInCrowd ? observers.count - followed.count : 0
             detect(subject, by: searching, searching.compactMap { censuses[$0] }, and: crowd, at: now)
         }
@@ -230,10 +280,15 @@ extension GossipPool {
     ///   - censuses: one for each observer.
     ///   - crowd: the number of other members that probe the subject.
     private mutating func detect(
-        _ subject: Int, by observers: [Int], _ censuses: [Census], and crowd: Int, at now: Instant
+        _ subject: Int,
+        by observers: [Int],
+        _ censuses: [Census],
+        and crowd: Int,
+        at now: Instant
     ) {
         let cycles = censuses.map { timings.probeInterval * max(1, $0.probed) }
         var probes = cycles.map { random.duration(upTo: $0) }
+
         // Only the first probes of the crowd count. The gaps between them are distributed exponentially.
         var last = Duration.zero
         for earlier in 0..<min(crowd, max(1, timings.suspicionMultiplier)) {
@@ -241,17 +296,24 @@ extension GossipPool {
             last += cycles[0] * (gap / Double(crowd - earlier))
             probes.append(last)
         }
+
         probes.sort()
         let begin = now + min(probes[0], timings.longestFirstProbe) + timings.probeInterval
         let end = begin + timings.suspicion(probes: probes, known: censuses[0].known)
+
         // The first observer whose suspicion times out tells the others.
         let teller = random.pick(from: observers)
         for observer in observers {
             let isLeaving = status(of: subject, seenBy: observer) == .leaving
             let spread = observer == teller ? .zero : random.duration(upTo: timings.gossipSpread)
             schedule(
-                isLeaving ? .left : .failed, of: subject, seenBy: observer, at: end + spread,
-                because: .suspicion(from: begin, observers: observers.count), now: now)
+                isLeaving ? .left : .failed,
+                of: subject,
+                seenBy: observer,
+                at: end + spread,
+                because: .suspicion(from: begin, observers: observers.count),
+                now: now
+            )
         }
     }
 
@@ -264,8 +326,11 @@ extension GossipPool {
         var census = (probed: size - 1, known: size)
         for view in participants[observer].views.values where view.status != .alive && view.status != .leaving {
             census.probed -= 1
-            if view.status == .none || now - view.since >= timings.gossipToTheDead { census.known -= 1 }
+            if view.status == .none || now - view.since >= timings.gossipToTheDead {
+                census.known -= 1
+            }
         }
+
         return census
     }
 }

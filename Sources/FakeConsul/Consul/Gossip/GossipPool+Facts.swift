@@ -7,7 +7,10 @@ extension GossipPool {
     ///   - isElsewhere: true if its address is not that of the process before.
     ///   - isInCrowd: true if nobody reads its views. This has no effect after its first start.
     mutating func started(
-        _ member: Int, elsewhere isElsewhere: Bool = false, inCrowd isInCrowd: Bool = false, at now: Instant
+        _ member: Int,
+        elsewhere isElsewhere: Bool = false,
+        inCrowd isInCrowd: Bool = false,
+        at now: Instant
     ) {
         makeRoom(for: member)
         if participants[member].circle == nil {
@@ -15,36 +18,64 @@ extension GossipPool {
             participants[member].circle = member
             circles[member] = Circle(members: [member], followed: isInCrowd ? [] : [member])
         }
+
         forgetAll(of: member)
         let isNewAddress = isElsewhere || participants[member].isRefused
         participants[member].isRefused = false
-        if isNewAddress, startRefused(member, at: now) { return }
+
+        if isNewAddress, startRefused(member, at: now) {
+            return
+        }
+
         participants[member].condition = .running
         participants[member].isLeaving = false
         participants[member].hasLeft = false
         let isAlone = circle(of: member).members.count == 1
         participants[member].knowsCircle = isAlone
+
         // Nothing changes for the others if they don't know the member.
-        if isAlone { participants[member].component = member } else { reconcile(after: member, at: now) }
+        if isAlone {
+            participants[member].component = member
+        } else {
+            reconcile(after: member, at: now)
+        }
     }
 
     /// Takes a member out of the crowd, because a client reads its views. From now on, it and the crowd have views of
     /// each other.
     mutating func follow(_ member: Int, at now: Instant) {
-        guard isKnown(member), participants[member].isInCrowd, let circle = participants[member].circle else { return }
+        guard isKnown(member),
+            participants[member].isInCrowd,
+            let circle = participants[member].circle
+        else {
+            return
+        }
+
         var views: [(observer: Int, subject: Int, view: View)] = []
         for other in self.circle(of: member).members where other != member && participants[other].isInCrowd {
             for (observer, subject) in [(member, other), (other, member)] where participants[observer].knowsCircle {
-                if let view = firstView(of: subject, for: observer, at: now) { views.append((observer, subject, view)) }
+                if let view = firstView(of: subject, for: observer, at: now) {
+                    views.append((observer, subject, view))
+                }
             }
         }
+
         reconcile(after: member, at: now)
         participants[member].isInCrowd = false
         circles[circle]?.merge(Circle(members: [], followed: [member]))
+
         for (observer, subject, view) in views {
             set(view.status, of: subject, seenBy: observer, at: view.since)
             guard let step = view.step else { continue }
-            schedule(step.status, of: subject, seenBy: observer, at: step.due, because: step.cause, now: view.since)
+
+            schedule(
+                step.status,
+                of: subject,
+                seenBy: observer,
+                at: step.due,
+                because: step.cause,
+                now: view.since
+            )
         }
     }
 
@@ -54,18 +85,33 @@ extension GossipPool {
         let peer = circle(of: observer).followed.first { peer in
             isGossiping(peer) && participants[peer].knowsCircle && (canTalk(peer, observer) || !isGossiping(observer))
         }
-        if let peer { return participants[peer].views[subject] }
+        if let peer {
+            return participants[peer].views[subject]
+        }
+
         return View(status: status(of: subject, seenBy: observer), since: now)
     }
 
     /// Schedules a member's join to the pool of another one. Returns the time at which they will know each other.
-    @discardableResult mutating func joined(
-        _ member: Int, to contact: Int, after delay: GossipDelay = .join, at now: Instant
+    @discardableResult
+    mutating func joined(
+        _ member: Int,
+        to contact: Int,
+        after delay: GossipDelay = .join,
+        at now: Instant
     ) -> Instant {
-        guard isGossiping(member), isGossiping(contact), member != contact, !knowsAll(member, of: contact) else {
+        guard isGossiping(member),
+            isGossiping(contact),
+            member != contact,
+            !knowsAll(member, of: contact)
+        else {
             return now
         }
-        if let entry = participants[member].entry { queue.cancel(entry) }
+
+        if let entry = participants[member].entry {
+            queue.cancel(entry)
+        }
+
         participants[member].hasLostJoin = false
         let due = now + delay.draw(&random)
         participants[member].entry = queue.schedule(at: due, .join(member, contact: contact))
@@ -89,14 +135,20 @@ extension GossipPool {
     mutating func froze(_ member: Int, at now: Instant) {
         guard isKnown(member), participants[member].condition == .running else { return }
         participants[member].condition = .frozen
-        for subject in participants[member].views.keys.sorted() { cancelStep(of: member, about: subject) }
+        for subject in participants[member].views.keys.sorted() {
+            cancelStep(of: member, about: subject)
+        }
         reconcile(after: member, at: now)
     }
 
     mutating func resumed(_ member: Int, at now: Instant) {
         guard isKnown(member), participants[member].condition == .frozen else { return }
+
         participants[member].condition = .running
-        if participants[member].isLeaving { finishLeaving(of: member, seenBy: member, at: now) }
+        if participants[member].isLeaving {
+            finishLeaving(of: member, seenBy: member, at: now)
+        }
+
         resumedMembers.insert(member)
         formComponents(after: member)
         reconcile(after: member, at: now)
@@ -111,16 +163,24 @@ extension GossipPool {
 
     private mutating func makeRoom(for member: Int) {
         precondition(member >= 0, "members are numbered from zero up, not \(member)")
-        while participants.count <= member { participants.append(Participant()) }
+        while participants.count <= member {
+            participants.append(Participant())
+        }
     }
 
     mutating func forgetAll(of member: Int) {
         for subject in participants[member].views.keys.sorted() {
             cancelStep(of: member, about: subject)
-            if let reaping = participants[member].views[subject]?.reaping { queue.cancel(reaping) }
+            if let reaping = participants[member].views[subject]?.reaping {
+                queue.cancel(reaping)
+            }
         }
+
         participants[member].views = [:]
-        if let entry = participants[member].entry { queue.cancel(entry) }
+        if let entry = participants[member].entry {
+            queue.cancel(entry)
+        }
+
         participants[member].entry = nil
         participants[member].hasLostJoin = false
         participants[member].knowsCircle = false
@@ -134,6 +194,7 @@ extension GossipPool {
     /// The member tells the others that it is leaving, and later that it has left. Its process runs until `stopped`.
     mutating func leaves(_ member: Int, at now: Instant) {
         guard isGossiping(member), !participants[member].isLeaving else { return }
+
         participants[member].isLeaving = true
         for observer in watchers(of: member, in: circle(of: member)) where observer != member {
             guard canTalk(observer, member) else { continue }
@@ -141,6 +202,7 @@ extension GossipPool {
             let due = now + GossipDelay.leaving.draw(&random)
             schedule(.leaving, of: member, seenBy: observer, at: due, because: .word, now: now)
         }
+
         set(.leaving, of: member, seenBy: member, at: now)
         finishLeaving(of: member, seenBy: member, at: now)
     }
@@ -160,24 +222,42 @@ extension GossipPool {
     /// Makes a member announce that another one has left, which is then forgotten if `prune` is true. Does nothing if
     /// the other member is alive, because it would object.
     mutating func forcedToLeave(_ subject: Int, by member: Int, prune: Bool, at now: Instant) {
-        guard isKnown(subject), isGossiping(member), subject != member, !canTalk(subject, member) else { return }
+        guard isKnown(subject),
+            isGossiping(member),
+            subject != member,
+            !canTalk(subject, member)
+        else {
+            return
+        }
+
         // The subject may have died since the last round.
-        if needsRound { reconcile(at: now) }
+        if needsRound {
+            reconcile(at: now)
+        }
+
         for observer in watchers(of: subject, in: circle(of: member)) where canTalk(observer, member) {
             switch status(of: subject, seenBy: observer) {
-            case .none: continue
+            case .none:
+                continue
             case .failed, .left:
                 let status = prune ? Member.Status.none : .left
                 let due = now + (prune ? GossipDelay.prune : .forceLeave).draw(&random)
                 schedule(status, of: subject, seenBy: observer, at: due, because: .word, now: now)
-            case .alive, .leaving: markLeaving(subject, seenBy: observer, at: now)
+            case .alive, .leaving:
+                markLeaving(subject, seenBy: observer, at: now)
             }
         }
     }
 
     /// Makes a dead member count as left instead of failed, once its observer notices.
     private mutating func markLeaving(_ subject: Int, seenBy observer: Int, at now: Instant) {
-        guard let view = participants[observer].views[subject], view.step != nil, view.status == .alive else { return }
+        guard let view = participants[observer].views[subject],
+            view.step != nil,
+            view.status == .alive
+        else {
+            return
+        }
+
         participants[observer].views[subject]?.status = .leaving
         participants[observer].views[subject]?.step?.status = .left
         tell(.leaving, of: subject, to: observer)
@@ -192,11 +272,18 @@ extension GossipPool {
             participants[member].hasLostJoin = true
             return reconcile(after: member, at: now)
         }
+
         if participants[member].circle != participants[contact].circle {
-            if welcome(member, by: contact, at: now) { return }
+            if welcome(member, by: contact, at: now) {
+                return
+            }
             mergeCircles(of: member, and: contact, at: now)
         }
-        for one in [contact, member] where !participants[one].knowsCircle { enter(one, at: now) }
+
+        for one in [contact, member] where !participants[one].knowsCircle {
+            enter(one, at: now)
+        }
+
         reconcile(after: member, at: now)
     }
 
@@ -204,9 +291,15 @@ extension GossipPool {
     /// a large pool forms quickly. Returns false if this is another case.
     private mutating func welcome(_ member: Int, by contact: Int, at now: Instant) -> Bool {
         let circle = circle(of: contact)
-        guard self.circle(of: member).members.count == 1, participants[member].views.isEmpty, circle.isWhole,
-            participants[contact].knowsCircle, silence.pairs.isEmpty
-        else { return false }
+        guard self.circle(of: member).members.count == 1,
+            participants[member].views.isEmpty,
+            circle.isWhole,
+            participants[contact].knowsCircle,
+            silence.pairs.isEmpty
+        else {
+            return false
+        }
+
         participants[member].component = participants[contact].component
         introduce(self.circle(of: member), circle, at: now)
         join(member, contact)
@@ -214,17 +307,25 @@ extension GossipPool {
     }
 
     private mutating func mergeCircles(of member: Int, and contact: Int, at now: Instant) {
-        let (joining, joined) = (circle(of: member), circle(of: contact))
+        let joining = circle(of: member)
+        let joined = circle(of: contact)
         join(member, contact)
         formComponents()
         introduce(joining, joined, at: now)
     }
 
     private mutating func join(_ member: Int, _ contact: Int) {
-        guard let old = participants[member].circle, let new = participants[contact].circle,
+        guard let old = participants[member].circle,
+            let new = participants[contact].circle,
             let joining = circles.removeValue(forKey: old)
-        else { return }
-        for one in joining.members { participants[one].circle = new }
+        else {
+            return
+        }
+
+        for one in joining.members {
+            participants[one].circle = new
+        }
+
         circles[new]?.merge(joining)
     }
 
@@ -233,7 +334,9 @@ extension GossipPool {
             // Members of the crowd only get to know those that are followed.
             let observers = others.followed.isEmpty ? some.followed : some.members
             for observer in observers where participants[observer].knowsCircle {
-                for subject in watchers(of: observer, in: others) { introduce(subject, to: observer, at: now) }
+                for subject in watchers(of: observer, in: others) {
+                    introduce(subject, to: observer, at: now)
+                }
             }
         }
     }
@@ -241,14 +344,20 @@ extension GossipPool {
     /// Lets a restarted member know its circle again. It only learns of members that are alive.
     mutating func enter(_ member: Int, at now: Instant) {
         guard isGossiping(member), !participants[member].knowsCircle else { return }
-        if let entry = participants[member].entry { queue.cancel(entry) }
+
+        if let entry = participants[member].entry {
+            queue.cancel(entry)
+        }
+
         participants[member].entry = nil
         participants[member].knowsCircle = true
         formComponents(after: member)
+
         for other in watchers(of: member, in: circle(of: member)) where other != member {
             introduce(other, to: member, at: now)
             greet(member, by: other, at: now)
         }
+
         reconcile(after: member, at: now)
     }
 
@@ -278,18 +387,29 @@ extension GossipPool {
     private mutating func startRefused(_ member: Int, at now: Instant) -> Bool {
         let others = watchers(of: member, in: circle(of: member)).filter { $0 != member }
         guard let contact = random.pick(from: others.filter { isGossiping($0) }) else { return false }
+
         let view = participants[contact].views[member]
         var isSuspected = false
         switch view?.status ?? .alive {
-        case .none, .left: return false
+        case .none, .left:
+            return false
         case .failed:
-            if let view, now - view.since >= timings.reclaimTime { return false }
+            if let view, now - view.since >= timings.reclaimTime {
+                return false
+            }
             isSuspected = true
-        case .alive, .leaving: if case .suspicion(let begin, _)? = view?.step?.cause { isSuspected = begin <= now }
+        case .alive, .leaving:
+            if case .suspicion(let begin, _)? = view?.step?.cause {
+                isSuspected = begin <= now
+            }
         }
-        (participants[member].condition, participants[member].isRefused) = (.running, true)
-        (participants[member].isLeaving, participants[member].hasLeft) = (false, false)
+
+        participants[member].condition = .running
+        participants[member].isRefused = true
+        participants[member].isLeaving = false
+        participants[member].hasLeft = false
         participants[member].knowsCircle = true
+
         for other in others {
             if isGossiping(other) {
                 tell(.alive, of: other, to: member)
@@ -297,24 +417,32 @@ extension GossipPool {
                 participants[member].views[other] = View(status: .none, since: now)
             }
         }
+
         // Two living members with one name let the others vote. The new one loses, and its gossip ends for good (serf's
         // `resolveNodeConflict`).
-        if isSuspected { scheduleClaim(of: member, at: now) }
+        if isSuspected {
+            scheduleClaim(of: member, at: now)
+        }
+
         return true
     }
 
     /// Returns true if an observer would accept another address for a member's name.
     func acceptsNewAddress(of member: Int, seenBy observer: Int, at now: Instant) -> Bool {
         switch status(of: member, seenBy: observer) {
-        case .none, .left: participants[observer].knowsCircle
-        case .failed: participants[observer].views[member].map { now - $0.since >= timings.reclaimTime } ?? false
-        case .alive, .leaving: false
+        case .none, .left:
+            participants[observer].knowsCircle
+        case .failed:
+            participants[observer].views[member].map { now - $0.since >= timings.reclaimTime } ?? false
+        case .alive, .leaving:
+            false
         }
     }
 
     /// Announces a member that the others have ignored so far.
     mutating func accept(_ member: Int, at now: Instant) {
         guard isKnown(member) else { return }
+
         formComponents()
         for observer in circle(of: member).members where observer != member && canTalk(observer, member) {
             if status(of: member, seenBy: observer) == .alive {
@@ -323,6 +451,7 @@ extension GossipPool {
                 set(.alive, of: member, seenBy: observer, at: now)
             }
         }
+
         reconcile(at: now)
     }
 
@@ -334,12 +463,18 @@ extension GossipPool {
     }
 
     mutating func claim(_ member: Int, at now: Instant) {
-        guard participants[member].condition == .running else { return scheduleClaim(of: member, at: now) }
-        (participants[member].entry, participants[member].isRefused) = (nil, false)
+        guard participants[member].condition == .running else {
+            return scheduleClaim(of: member, at: now)
+        }
+
+        participants[member].entry = nil
+        participants[member].isRefused = false
         formComponents(after: member)
+
         for other in watchers(of: member, in: circle(of: member)) where other != member {
             greet(member, by: other, at: now)
         }
+
         reconcile(after: member, at: now)
     }
 }

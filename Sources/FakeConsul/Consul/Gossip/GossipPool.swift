@@ -75,13 +75,22 @@ struct GossipPool: Sendable {
         }
 
         private static func merge(_ few: [Int], into many: inout [Int]) {
-            if few.count > many.count { return many = (few + many).sorted() }
+            if few.count > many.count {
+                return many = (few + many).sorted()
+            }
+
             for member in few {
-                var (low, high) = (0, many.count)
+                var low = 0
+                var high = many.count
                 while low < high {
                     let middle = (low + high) / 2
-                    if many[middle] < member { low = middle + 1 } else { high = middle }
+                    if many[middle] < member {
+                        low = middle + 1
+                    } else {
+                        high = middle
+                    }
                 }
+
                 many.insert(member, at: low)
             }
         }
@@ -129,11 +138,19 @@ struct GossipPool: Sendable {
     /// Returns how a member sees another, or itself.
     func status(of subject: Int, seenBy observer: Int) -> Member.Status {
         guard isKnown(observer), isKnown(subject), !ignores(subject, observer) else { return .none }
+
         if observer != subject {
-            guard participants[observer].knowsCircle, participants[observer].circle == participants[subject].circle
-            else { return .none }
+            guard participants[observer].knowsCircle,
+                participants[observer].circle == participants[subject].circle
+            else {
+                return .none
+            }
         }
-        if let view = participants[observer].views[subject] { return view.status }
+
+        if let view = participants[observer].views[subject] {
+            return view.status
+        }
+
         guard areInCrowd(observer, subject), !canTalk(observer, subject) else { return .alive }
         return participants[subject].hasLeft ? .left : .failed
     }
@@ -172,16 +189,22 @@ struct GossipPool: Sendable {
     mutating func advance(to now: Instant) {
         while let (deadline, event) = queue.popNext(upTo: now) {
             switch event {
-            case .step(let observer, let subject): finishStep(of: observer, about: subject, at: deadline)
+            case .step(let observer, let subject):
+                finishStep(of: observer, about: subject, at: deadline)
             case .entry(let member):
                 participants[member].entry = nil
                 enter(member, at: deadline)
             case .join(let member, let contact):
                 participants[member].entry = nil
                 meet(member, contact, at: deadline)
-            case .claim(let member): claim(member, at: deadline)
-            case .reap(let observer, let subject): set(.none, of: subject, seenBy: observer, at: deadline)
-            case .round: if needsRound { reconcile(at: deadline) }
+            case .claim(let member):
+                claim(member, at: deadline)
+            case .reap(let observer, let subject):
+                set(.none, of: subject, seenBy: observer, at: deadline)
+            case .round:
+                if needsRound {
+                    reconcile(at: deadline)
+                }
             }
         }
     }
@@ -195,7 +218,9 @@ extension GossipPool {
         /// The pairs of zones without gossip. A zone can be silent in itself.
         var pairs: Set<MemberPair> = []
 
-        func zone(of member: Int) -> Int { zones.indices.contains(member) ? zones[member] : -1 }
+        func zone(of member: Int) -> Int {
+            zones.indices.contains(member) ? zones[member] : -1
+        }
 
         func contains(_ a: Int, _ b: Int) -> Bool {
             !pairs.isEmpty && pairs.contains(MemberPair(zone(of: a), zone(of: b)))
@@ -215,7 +240,9 @@ struct MemberPair: Hashable, Sendable {
 // MARK: Views
 
 extension GossipPool {
-    func isKnown(_ member: Int) -> Bool { participants.indices.contains(member) && participants[member].circle != nil }
+    func isKnown(_ member: Int) -> Bool {
+        participants.indices.contains(member) && participants[member].circle != nil
+    }
 
     func isGossiping(_ member: Int) -> Bool {
         isKnown(member) && participants[member].condition == .running && !participants[member].hasLeft
@@ -226,7 +253,9 @@ extension GossipPool {
         participants[member].circle.flatMap { circles[$0] } ?? Circle(members: [], followed: [])
     }
 
-    private func areInCrowd(_ a: Int, _ b: Int) -> Bool { participants[a].isInCrowd && participants[b].isInCrowd }
+    private func areInCrowd(_ a: Int, _ b: Int) -> Bool {
+        participants[a].isInCrowd && participants[b].isInCrowd
+    }
 
     /// Returns the members of a circle whose view of this member is simulated, and those that it sees in the same way.
     func watchers(of member: Int, in circle: Circle) -> [Int] {
@@ -236,7 +265,11 @@ extension GossipPool {
     mutating func set(_ status: Member.Status, of subject: Int, seenBy observer: Int, at now: Instant) {
         let before = self.status(of: subject, seenBy: observer)
         cancelStep(of: observer, about: subject)
-        if let reaping = participants[observer].views[subject]?.reaping { queue.cancel(reaping) }
+
+        if let reaping = participants[observer].views[subject]?.reaping {
+            queue.cancel(reaping)
+        }
+
         if status == .alive {
             participants[observer].views[subject] = nil
         } else {
@@ -244,7 +277,10 @@ extension GossipPool {
             view.reaping = scheduleReaping(of: subject, seenBy: observer, as: status, at: now)
             participants[observer].views[subject] = view
         }
-        if status != before { tell(status, of: subject, to: observer) }
+
+        if status != before {
+            tell(status, of: subject, to: observer)
+        }
     }
 
     func ignores(_ subject: Int, _ observer: Int) -> Bool {
@@ -252,7 +288,9 @@ extension GossipPool {
     }
 
     mutating func tell(_ status: Member.Status, of subject: Int, to observer: Int) {
-        if ignores(subject, observer) { return }
+        if ignores(subject, observer) {
+            return
+        }
         news.append(News(observer: observer, subject: subject, status: status))
     }
 
@@ -268,31 +306,48 @@ extension GossipPool {
             var remaining: [Int] = []
             for observer in outdatedObservers[subject] ?? [] where status(of: subject, seenBy: observer) == .alive {
                 if participants[subject].knowsCircle, canTalk(observer, subject) {
-                    news.append(News(observer: observer, subject: subject, status: .alive, isUpdate: true))
+                    news.append(
+                        News(
+                            observer: observer,
+                            subject: subject,
+                            status: .alive,
+                            isUpdate: true
+                        )
+                    )
                 } else {
                     remaining.append(observer)
                 }
             }
+
             outdatedObservers[subject] = remaining.isEmpty ? nil : remaining
         }
     }
 
     private mutating func scheduleReaping(
-        of subject: Int, seenBy observer: Int, as status: Member.Status, at now: Instant
+        of subject: Int,
+        seenBy observer: Int,
+        as status: Member.Status,
+        at now: Instant
     ) -> EventID? {
         guard observer != subject else { return nil }
+
         let timeout: Duration
         switch status {
         case .failed: timeout = reconnectTimeouts[subject] ?? timings.reconnectTimeout
         case .left: timeout = timings.tombstoneTimeout
         case .none, .alive, .leaving: return nil
         }
+
         let due = now + timeout + random.duration(upTo: timings.reapInterval)
         return queue.schedule(at: due, .reap(observer: observer, subject: subject))
     }
 
     mutating func schedule(
-        _ status: Member.Status, of subject: Int, seenBy observer: Int, at due: Instant, because cause: Step.Cause,
+        _ status: Member.Status,
+        of subject: Int,
+        seenBy observer: Int,
+        at due: Instant,
+        because cause: Step.Cause,
         now: Instant
     ) {
         let since = participants[observer].views[subject]?.since ?? now
@@ -300,27 +355,37 @@ extension GossipPool {
         let event = queue.schedule(at: due, .step(observer: observer, subject: subject))
         let view = View(status: self.status(of: subject, seenBy: observer), since: since)
         participants[observer].views[subject, default: view].step = Step(
-            cause: cause, status: status, due: due, event: event)
+            cause: cause,
+            status: status,
+            due: due,
+            event: event
+        )
     }
 
     mutating func cancelStep(of observer: Int, about subject: Int) {
         guard let view = participants[observer].views[subject], let step = view.step else { return }
         queue.cancel(step.event)
         participants[observer].views[subject]?.step = nil
-        if view.status == .alive { participants[observer].views[subject] = nil }
+        if view.status == .alive {
+            participants[observer].views[subject] = nil
+        }
     }
 
     private mutating func finishStep(of observer: Int, about subject: Int, at now: Instant) {
         guard let step = participants[observer].views[subject]?.step else { return }
+
         participants[observer].views[subject]?.step = nil
         set(step.status, of: subject, seenBy: observer, at: now)
+
         if step.status == .leaving, case .word = step.cause, participants[subject].isLeaving {
             finishLeaving(of: subject, seenBy: observer, at: now)
         } else if observer == subject, step.status == .left {
             hasLeft(subject, at: now)
         } else if step.status != .alive, canTalk(observer, subject) {
             // A leaving member has no reason to object. Large pools don't check that anew for each of its observers.
-            guard participants.count <= Self.mostCheckedAnew || !participants[subject].isLeaving else { return }
+            guard participants.count <= Self.mostCheckedAnew || !participants[subject].isLeaving else {
+                return
+            }
             reconcile(after: participants[observer].isInCrowd ? observer : subject, at: now)
         }
     }

@@ -24,11 +24,18 @@ struct GossipTimings: Equatable, Sendable {
     var gossipSpread: Duration
 
     static let lan = GossipTimings(
-        probeInterval: .seconds(1), suspicionMultiplier: 4, gossipToTheDead: .seconds(30),
-        gossipSpread: .milliseconds(350))
+        probeInterval: .seconds(1),
+        suspicionMultiplier: 4,
+        gossipToTheDead: .seconds(30),
+        gossipSpread: .milliseconds(350)
+    )
+
     static let wan = GossipTimings(
-        probeInterval: .seconds(5), suspicionMultiplier: 6, gossipToTheDead: .seconds(60),
-        gossipSpread: .milliseconds(900))
+        probeInterval: .seconds(5),
+        suspicionMultiplier: 6,
+        gossipToTheDead: .seconds(60),
+        gossipSpread: .milliseconds(900)
+    )
 
     /// The longest time until a dead member is first probed. A random order of probes would sometimes take much longer,
     /// but measurements never showed that.
@@ -59,13 +66,17 @@ struct GossipTimings: Equatable, Sendable {
     func suspicion(probes: [Duration], known: Int) -> Duration {
         let expected = expectedConfirmations(known: known)
         let shortest = shortestSuspicion(known: known)
-        if expected == 0 { return shortest }
+        if expected == 0 {
+            return shortest
+        }
+
         var suspicion = confirmedSuspicion(0, of: expected, shortest: shortest)
         for confirmations in stride(from: 1, through: min(expected, probes.count - 1), by: 1) {
             let confirmed = probes[confirmations] - probes[0]
             let timeout = confirmedSuspicion(confirmations, of: expected, shortest: shortest)
             suspicion = min(suspicion, max(timeout, confirmed))
         }
+
         return suspicion
     }
 
@@ -80,7 +91,11 @@ struct GossipTimings: Equatable, Sendable {
         return .nanoseconds(Int64(Double((probeInterval * suspicionMultiplier).nanoseconds) * scale))
     }
 
-    private func confirmedSuspicion(_ confirmations: Int, of expected: Int, shortest: Duration) -> Duration {
+    private func confirmedSuspicion(
+        _ confirmations: Int,
+        of expected: Int,
+        shortest: Duration
+    ) -> Duration {
         let longest = shortest * suspicionMaxMultiplier
         let share = naturalLogarithm(Double(confirmations + 1)) / naturalLogarithm(Double(expected + 1))
         return longest - .nanoseconds(Int64(share * Double((longest - shortest).nanoseconds)))
@@ -91,6 +106,7 @@ struct GossipTimings: Equatable, Sendable {
 func naturalLogarithm(_ value: Double) -> Double {
     precondition(value >= 1 && value.isFinite, "the logarithm of \(value) is not needed")
     let ln2 = 0.693_147_180_559_945_3
+
     // ln m = 2 artanh((m - 1) / (m + 1)), with m from 1 to 2, so that the series converges fast.
     let ratio = (value.significand - 1) / (value.significand + 1)
     var power = ratio
@@ -99,6 +115,7 @@ func naturalLogarithm(_ value: Double) -> Double {
         sum += power / Double(odd)
         power *= ratio * ratio
     }
+
     return Double(value.exponent) * ln2 + 2 * sum
 }
 

@@ -4,18 +4,30 @@
 struct Keyring: Equatable, Sendable {
     private(set) var keys: [[UInt8]]
 
-    init(primary key: [UInt8]) { keys = [key] }
+    init(primary key: [UInt8]) {
+        keys = [key]
+    }
 
     init?(file: [UInt8]) {
         guard case .array(let elements)? = try? JSONParser.parse(file) else { return nil }
+
         keys = []
         for element in elements {
-            guard case .string(let text) = element, let key = try? Base64.standard.decode(text),
+            guard case .string(let text) = element,
+                let key = try? Base64.standard.decode(text),
                 Self.lengths.contains(key.count)
-            else { return nil }
-            if !keys.contains(key) { keys.append(key) }
+            else {
+                return nil
+            }
+
+            if !keys.contains(key) {
+                keys.append(key)
+            }
         }
-        if keys.isEmpty { return nil }
+
+        if keys.isEmpty {
+            return nil
+        }
     }
 
     private static let lengths: Set = [16, 24, 32]
@@ -32,17 +44,25 @@ struct Keyring: Equatable, Sendable {
     /// Returns memberlist's error, or nil.
     mutating func carryOut(_ operation: KeyringOperation) -> String? {
         switch operation {
-        case .list: break
+        case .list:
+            break
         case .install(let key):
             guard Self.lengths.contains(key.count) else { return "key size must be 16, 24 or 32 bytes" }
-            if !keys.contains(key) { keys.append(key) }
+            if !keys.contains(key) {
+                keys.append(key)
+            }
         case .use(let key):
-            guard let position = keys.firstIndex(of: key) else { return "Requested key is not in the keyring" }
+            guard let position = keys.firstIndex(of: key) else {
+                return "Requested key is not in the keyring"
+            }
             keys.insert(keys.remove(at: position), at: 0)
         case .remove(let key):
-            if keys.first == key { return "Removing the primary key is not allowed" }
+            if keys.first == key {
+                return "Removing the primary key is not allowed"
+            }
             keys.removeAll { $0 == key }
         }
+
         return nil
     }
 }
@@ -68,12 +88,23 @@ struct KeyringResponse: Equatable, Sendable, JSONWritable {
     var error = ""
 
     /// Adds a member's answer. Returns true if its keyring must be stored.
-    mutating func gather(_ operation: KeyringOperation, from member: String, _ keyring: inout Keyring?) -> Bool {
+    mutating func gather(
+        _ operation: KeyringOperation,
+        from member: String,
+        _ keyring: inout Keyring?
+    ) -> Bool {
         let missing = operation.isList ? "Keyring is empty" : "No keyring to modify"
         let refusal = keyring == nil ? missing + " (encryption not enabled)" : keyring?.carryOut(operation)
-        if let refusal { messages[member] = refusal }
+        if let refusal {
+            messages[member] = refusal
+        }
+
         guard refusal == nil, operation.isList, let keyring else { return refusal == nil }
-        for key in keyring.texts { keys[key] = (keys[key] ?? 0) + 1 }
+
+        for key in keyring.texts {
+            keys[key] = (keys[key] ?? 0) + 1
+        }
+
         primaryKeys[keyring.primary] = (primaryKeys[keyring.primary] ?? 0) + 1
         return false
     }
@@ -96,7 +127,9 @@ struct KeyringResponse: Equatable, Sendable, JSONWritable {
     func write(to json: inout JSONWriter) {
         json.object { json in
             json.append(["WAN": isWAN, "Datacenter": datacenter, "Segment": ""])
-            if !messages.isEmpty { json.member("Messages", messages) }
+            if !messages.isEmpty {
+                json.member("Messages", messages)
+            }
             json.append(["Keys": keys, "PrimaryKeys": primaryKeys, "NumNodes": memberCount])
             json.member("Error", unlessEmpty: error)
         }

@@ -2,7 +2,9 @@
 
 /// A member of a gossip pool, as an agent sees it (serf's `Member`).
 struct Member: Equatable, Sendable, JSONWritable {
-    enum Status: Int, Sendable { case none, alive, leaving, left, failed }
+    enum Status: Int, Sendable {
+        case none, alive, leaving, left, failed
+    }
 
     var name, address: String
     var port: Int
@@ -11,7 +13,11 @@ struct Member: Equatable, Sendable, JSONWritable {
 
     /// The versions of the gossip protocol and of Consul's own messages in it, unchanged since Consul 1.0.
     private static let versions: [(name: StaticString, value: Int)] = [
-        ("ProtocolMin", 1), ("ProtocolMax", 5), ("ProtocolCur", 2), ("DelegateMin", 2), ("DelegateMax", 5),
+        ("ProtocolMin", 1),
+        ("ProtocolMax", 5),
+        ("ProtocolCur", 2),
+        ("DelegateMin", 2),
+        ("DelegateMax", 5),
         ("DelegateCur", 4),
     ]
 
@@ -22,7 +28,10 @@ struct Member: Equatable, Sendable, JSONWritable {
             json.member("Port", port)
             json.member("Tags", tags)
             json.member("Status", status.rawValue)
-            for (name, version) in Self.versions { json.member(name, version) }
+
+            for (name, version) in Self.versions {
+                json.member(name, version)
+            }
         }
     }
 }
@@ -30,22 +39,34 @@ struct Member: Equatable, Sendable, JSONWritable {
 extension Member: Filterable {
     static let filterSchema = FilterSchema(
         [
-            ("Name", .string), ("Addr", .list(.uint(bits: 8))), ("Port", .uint(bits: 16)), ("Tags", .stringMap),
+            ("Name", .string),
+            ("Addr", .list(.uint(bits: 8))),
+            ("Port", .uint(bits: 16)),
+            ("Tags", .stringMap),
             ("Status", .int),
-        ] + versions.map { (name: $0.name.description, kind: .uint(bits: 8)) })
+        ] + versions.map { (name: $0.name.description, kind: .uint(bits: 8)) }
+    )
 
     func filterValue(_ field: String) -> FilterValue? {
         switch field {
-        case "Name": return .string(name)
-        case "Addr": return .list((IPAddress(address)?.bytes ?? []).map { .uint(UInt64($0)) })
-        case "Port": return .uint(UInt64(max(0, port)))
-        case "Tags": return .lookup(count: tags.count) { name in tags[name].map(FilterValue.string) }
-        case "Status": return .int(status.rawValue)
-        default: return Self.versions.first { $0.name.description == field }.map { .uint(UInt64($0.value)) }
+        case "Name":
+            return .string(name)
+        case "Addr":
+            return .list((IPAddress(address)?.bytes ?? []).map { .uint(UInt64($0)) })
+        case "Port":
+            return .uint(UInt64(max(0, port)))
+        case "Tags":
+            return .lookup(count: tags.count) { name in tags[name].map(FilterValue.string) }
+        case "Status":
+            return .int(status.rawValue)
+        default:
+            return Self.versions.first { $0.name.description == field }.map { .uint(UInt64($0.value)) }
         }
     }
 }
 
 extension Member: Guarded {
-    func isVisible(to authorizer: Authorizer) -> Bool { authorizer.allows(.read, .node(name)) }
+    func isVisible(to authorizer: Authorizer) -> Bool {
+        authorizer.allows(.read, .node(name))
+    }
 }

@@ -4,21 +4,39 @@ extension Command {
     /// The series for the time to apply the command (`consul agent/consul/fsm/commands_ce.go`).
     func metrics(at index: LogIndex, in store: StateStore) -> [MetricsKey] {
         switch self {
-        case .kv("reap", _): [MetricsKey(.fsmTombstone, ["reap"])]
-        case .kv(let verb, _): [MetricsKey(.fsmKVS, [verb])]
-        case .session(.set): [MetricsKey(.fsmSession, ["create"])]
-        case .session(.delete): [MetricsKey(.fsmSession, ["destroy"])]
-        case .transaction: [MetricsKey(.fsmTransaction)]
-        case .register: [MetricsKey(.fsmRegister)]
-        case .deregister: [MetricsKey(.fsmDeregister)]
-        case .autopilot: [MetricsKey(.fsmAutopilot)]
-        case .connect(let commands): Self.metrics(of: commands)
-        case .peering(let command): command.metrics
-        case .acl(let command): [MetricsKey(.fsmACLRecord, [command.kind.rawValue, command.operation])]
-        case .coordinates: [MetricsKey(.fsmCoordinates)]
+        case .kv("reap", _):
+            [MetricsKey(.fsmTombstone, ["reap"])]
+        case .kv(let verb, _):
+            [MetricsKey(.fsmKVS, [verb])]
+        case .session(.set):
+            [MetricsKey(.fsmSession, ["create"])]
+        case .session(.delete):
+            [MetricsKey(.fsmSession, ["destroy"])]
+        case .transaction:
+            [MetricsKey(.fsmTransaction)]
+        case .register:
+            [MetricsKey(.fsmRegister)]
+        case .deregister:
+            [MetricsKey(.fsmDeregister)]
+        case .autopilot:
+            [MetricsKey(.fsmAutopilot)]
+        case .connect(let commands):
+            Self.metrics(of: commands)
+        case .peering(let command):
+            command.metrics
+        case .acl(let command):
+            [MetricsKey(.fsmACLRecord, [command.kind.rawValue, command.operation])]
+        case .coordinates:
+            [MetricsKey(.fsmCoordinates)]
         case .preparedQuery(.set(let query)):
-            [MetricsKey(.fsmPreparedQuery, [store.created(query: query.id, at: index) ? "create" : "update"])]
-        case .preparedQuery(.delete): [MetricsKey(.fsmPreparedQuery, ["delete"])]
+            [
+                MetricsKey(
+                    .fsmPreparedQuery,
+                    [store.created(query: query.id, at: index) ? "create" : "update"]
+                )
+            ]
+        case .preparedQuery(.delete):
+            [MetricsKey(.fsmPreparedQuery, ["delete"])]
         case .federation(let changes):
             changes.map { change in
                 switch change {
@@ -28,8 +46,10 @@ extension Command {
             }
         case .configEntry(let command):
             [MetricsKey(.fsmConfigEntry, [command.entry.kind.rawValue, command.operation.rawValue])]
-        case .intention(let command): [MetricsKey(.fsmIntention, [command.operation.rawValue])]
-        case .manualVIPs: []
+        case .intention(let command):
+            [MetricsKey(.fsmIntention, [command.operation.rawValue])]
+        case .manualVIPs:
+            []
         }
     }
 
@@ -50,7 +70,9 @@ extension StateStore {
 }
 
 extension ACLCommand {
-    fileprivate var operation: String { resetIndex != nil ? "bootstrap" : deleted.isEmpty ? "upsert" : "delete" }
+    fileprivate var operation: String {
+        resetIndex != nil ? "bootstrap" : deleted.isEmpty ? "upsert" : "delete"
+    }
 }
 
 extension PeeringCommand {
@@ -68,16 +90,36 @@ extension PeeringCommand {
 extension Command {
     /// Consul writes one log entry for each step, except that roots and their configuration share one.
     private static func metrics(of commands: [ConnectCommand]) -> [MetricsKey] {
-        let setsRoots = commands.contains { if case .setRoots = $0 { true } else { false } }
-        let setsConfiguration = commands.contains { if case .setConfiguration = $0 { true } else { false } }
+        let setsRoots = commands.contains {
+            if case .setRoots = $0 {
+                true
+            } else {
+                false
+            }
+        }
+
+        let setsConfiguration = commands.contains {
+            if case .setConfiguration = $0 {
+                true
+            } else {
+                false
+            }
+        }
+
         return commands.compactMap { command in
             switch command {
-            case .setConfiguration: setsRoots ? nil : MetricsKey(.fsmAuthority, ["set-config"])
-            case .setRoots: MetricsKey(.fsmAuthority, [setsConfiguration ? "set-roots-config" : "set-roots"])
-            case .setProviderState: MetricsKey(.fsmAuthority, ["set-provider-state"])
-            case .deleteProviderState: MetricsKey(.fsmAuthority, ["delete-provider-state"])
-            case .useSerial: MetricsKey(.fsmAuthority, ["increment-provider-serial"])
-            case .issueLeaf: MetricsKey(.fsmLeaf, ["increment-index"])
+            case .setConfiguration:
+                setsRoots ? nil : MetricsKey(.fsmAuthority, ["set-config"])
+            case .setRoots:
+                MetricsKey(.fsmAuthority, [setsConfiguration ? "set-roots-config" : "set-roots"])
+            case .setProviderState:
+                MetricsKey(.fsmAuthority, ["set-provider-state"])
+            case .deleteProviderState:
+                MetricsKey(.fsmAuthority, ["delete-provider-state"])
+            case .useSerial:
+                MetricsKey(.fsmAuthority, ["increment-provider-serial"])
+            case .issueLeaf:
+                MetricsKey(.fsmLeaf, ["increment-index"])
             }
         }
     }

@@ -14,7 +14,10 @@ struct PeriodicSample<Value> {
         due = Instant(nanoseconds: 0) + interval
     }
 
-    mutating func restart(at now: Instant) { (due, latest) = (now + interval, nil) }
+    mutating func restart(at now: Instant) {
+        due = now + interval
+        latest = nil
+    }
 
     mutating func catchUp(to now: Instant, _ take: () -> Value) {
         guard now >= due else { return }
@@ -30,7 +33,9 @@ struct LeaderGauge {
     private var shown = false
     private var since: Instant
 
-    init(startedAt: Instant) { since = startedAt }
+    init(startedAt: Instant) {
+        since = startedAt
+    }
 
     mutating func changed(to isLeader: Bool, at now: Instant) {
         guard isLeader != self.isLeader else { return }
@@ -39,7 +44,9 @@ struct LeaderGauge {
         since = now
     }
 
-    func value(at now: Instant) -> Bool { now - since >= Metrics.interval ? isLeader : shown }
+    func value(at now: Instant) -> Bool {
+        now - since >= Metrics.interval ? isLeader : shown
+    }
 }
 
 /// The gauges of the mesh's certificates. Consul sets them to NaN when a server starts and when it stops leading, and a
@@ -55,26 +62,41 @@ struct ExpiryGauge {
     private var valuesFrom: Instant?
 
     init(startedAt start: Instant, election: Duration) {
-        (self.start, self.election, blankedAt) = (start, election, start)
+        self.start = start
+        self.election = election
+        blankedAt = start
     }
 
     mutating func changed(to isLeader: Bool, at now: Instant) {
-        if isLeader { valuesFrom = max(now, start + election) } else if valuesFrom.take() != nil { blankedAt = now }
+        if isLeader {
+            valuesFrom = max(now, start + election)
+        } else if valuesFrom.take() != nil {
+            blankedAt = now
+        }
     }
 
     /// Lets clients see the process as newly started.
     mutating func restart(at now: Instant) {
-        (start, blankedAt) = (now, now)
-        if valuesFrom != nil { valuesFrom = now + election }
+        start = now
+        blankedAt = now
+        if valuesFrom != nil {
+            valuesFrom = now + election
+        }
     }
 
-    func hasValue(at now: Instant) -> Bool { valuesFrom.map { $0 <= now } ?? false }
+    func hasValue(at now: Instant) -> Bool {
+        valuesFrom.map { $0 <= now } ?? false
+    }
 
     /// - Parameter keepsFirst: True if the leader's values go to another series, so that the NaN of the start stays.
     func breaksJSON(at now: Instant, keepsFirst: Bool) -> Bool {
-        let (first, current) = (Metrics.number(of: start), Metrics.number(of: now))
+        let first = Metrics.number(of: start)
+        let current = Metrics.number(of: now)
         let shown = max(first, current - 1)
-        if keepsFirst, shown == first { return true }
+        if keepsFirst, shown == first {
+            return true
+        }
+
         let end = min(now, Metrics.start(of: shown + 1) - .nanoseconds(1))
         return Metrics.number(of: blankedAt) == shown && !hasValue(at: end)
     }

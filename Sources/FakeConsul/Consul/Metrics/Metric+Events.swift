@@ -62,9 +62,17 @@ extension Metric {
         let texts = { (list: String) in json[list]?.elements.map(\.text) ?? [] }
         let kind: Kind = json["summary"] == nil ? .counter : .summary
         self.init(
-            kind, json.text(kind.rawValue), json.text("help"), labels: texts("labels"),
-            of: Scope(rawValue: json.text("of")) ?? .servers, from: Beginning(rawValue: json.text("from")) ?? .start,
-            words: texts("words"), laterWords: texts("later_words"), old: json["old_name"] == .bool(true),
-            work: Double(json.text("work")) ?? (kind == .summary ? 0.05 : 0), slot: slot)
+            kind,
+            json.text(kind.rawValue),
+            json.text("help"),
+            labels: texts("labels"),
+            of: Scope(rawValue: json.text("of")) ?? .servers,
+            from: Beginning(rawValue: json.text("from")) ?? .start,
+            words: texts("words"),
+            laterWords: texts("later_words"),
+            old: json["old_name"] == .bool(true),
+            work: Double(json.text("work")) ?? (kind == .summary ? 0.05 : 0),
+            slot: slot
+        )
     }
 }

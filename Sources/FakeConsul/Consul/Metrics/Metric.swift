@@ -4,10 +4,14 @@
 ///
 /// `Metric.all` is the whole table: `metrics.json` describes what is counted and measured, `Gauge+Table` the gauges.
 package final class Metric: Sendable {
-    package enum Kind: String, Sendable { case counter, gauge, summary }
+    package enum Kind: String, Sendable {
+        case counter, gauge, summary
+    }
 
     /// The agents on which the metric has a value. Others may still show it, as zero.
-    package enum Scope: String, Sendable { case agents, clients, servers, leader }
+    package enum Scope: String, Sendable {
+        case agents, clients, servers, leader
+    }
 
     /// The point at which an agent starts to show the metric.
     package enum Beginning: String, Sendable {
@@ -37,8 +41,17 @@ package final class Metric: Sendable {
     let slot: Int
 
     init(
-        _ kind: Kind, _ name: String, _ help: String, labels: [String], of scope: Scope, from beginning: Beginning,
-        words: [String], laterWords: [String] = [], old: Bool, work: Double = 0, slot: Int = 0
+        _ kind: Kind,
+        _ name: String,
+        _ help: String,
+        labels: [String],
+        of scope: Scope,
+        from beginning: Beginning,
+        words: [String],
+        laterWords: [String] = [],
+        old: Bool,
+        work: Double = 0,
+        slot: Int = 0
     ) {
         self.kind = kind
         self.name = name
@@ -56,7 +69,9 @@ package final class Metric: Sendable {
     /// Every name that is known in advance, without the prefix. Stars are replaced by their known words.
     package var names: [String] { (words.isEmpty ? [name] : words.map { named($0) }).flatMap(emitted) }
 
-    func emitted(as name: String) -> [String] { hasOldName ? [name, "consul." + name] : [name] }
+    func emitted(as name: String) -> [String] {
+        hasOldName ? [name, "consul." + name] : [name]
+    }
 
     /// The names as Prometheus shows them. Those of the process itself, such as `go_goroutines`, have no prefix.
     package func prometheusNames(prefix: String = "consul") -> [String] {
@@ -71,7 +86,9 @@ package final class Metric: Sendable {
         return "\(name[..<star])\(word)\(name[name.utf8.index(after: star)...])"
     }
 
-    func isDeclared(onServer isServer: Bool) -> Bool { beginning == .start || (beginning == .serverStart && isServer) }
+    func isDeclared(onServer isServer: Bool) -> Bool {
+        beginning == .start || (beginning == .serverStart && isServer)
+    }
 }
 
 struct GaugeReading {
@@ -87,5 +104,7 @@ extension [GaugeReading] {
         [GaugeReading(value: value, updated: updated)]
     }
 
-    static func only(_ value: Int) -> [GaugeReading] { only(Double(value)) }
+    static func only(_ value: Int) -> [GaugeReading] {
+        only(Double(value))
+    }
 }

@@ -40,44 +40,69 @@ struct Metrics {
         filter = MetricsFilter(configuration.telemetry, missing: configuration.missingMetrics)
         keepsEvents = configuration.telemetry.sendsMetrics
         isObserved = configuration.isObserved
-        for series in all { series.isAllowed = filter.allows(series.key.name) }
+        for series in all {
+            series.isAllowed = filter.allows(series.key.name)
+        }
     }
 
     mutating func set(_ activity: Activity, _ isRunning: Bool, at now: Instant) {
         activities[activity.rawValue].set(isRunning, at: now)
     }
 
-    func isOngoing(_ activity: Activity) -> Bool { activities[activity.rawValue].isRunning }
+    func isOngoing(_ activity: Activity) -> Bool {
+        activities[activity.rawValue].isRunning
+    }
 
     func duration(of activity: Activity, at time: Instant) -> Duration {
         activities[activity.rawValue].elapsed(at: time)
     }
 
-    func allows(_ name: String) -> Bool { filter.allows(name) }
-    func knows(_ metric: Metric) -> Bool { filter.knows(metric.name) }
-    mutating func takeEvents() -> [MetricsEvent] { events.takeAll() }
+    func allows(_ name: String) -> Bool {
+        filter.allows(name)
+    }
+
+    func knows(_ metric: Metric) -> Bool {
+        filter.knows(metric.name)
+    }
+
+    mutating func takeEvents() -> [MetricsEvent] {
+        events.takeAll()
+    }
 
     // MARK: Counting
 
     mutating func count(_ event: Metric.Event, by value: Double = 1, at now: Instant) {
-        if isObserved { add(value, to: series(event, at: now), at: now) }
+        if isObserved {
+            add(value, to: series(event, at: now), at: now)
+        }
     }
 
     /// - Parameter values: The word for the star in the name, if there is one, and then the values of the labels.
-    mutating func count(_ event: Metric.Event, _ values: [String], by value: Double = 1, at now: Instant) {
+    mutating func count(
+        _ event: Metric.Event,
+        _ values: [String],
+        by value: Double = 1,
+        at now: Instant
+    ) {
         guard isObserved, let series = series(MetricsKey(event, values), at: now) else { return }
         add(value, to: series, at: now)
     }
 
-    func hasCounted(_ event: Metric.Event, _ values: [String]) -> Bool { labelled[MetricsKey(event, values)] != nil }
+    func hasCounted(_ event: Metric.Event, _ values: [String]) -> Bool {
+        labelled[MetricsKey(event, values)] != nil
+    }
 
     /// Counts members that have joined, now or in the past.
     mutating func joined(_ network: String, times: Int = 1, at time: Instant) {
         guard isObserved, times > 0 else { return }
+
         for (event, status) in [(Metric.Event.serfMember, "join"), (.memberlistMessage, "alive")] {
-            guard let series = series(MetricsKey(event, [status, network]), at: time), series.isAllowed else {
+            guard let series = series(MetricsKey(event, [status, network]), at: time),
+                series.isAllowed
+            else {
                 continue
             }
+
             if times == 1 {
                 add(1, to: series, at: time)
             } else {
@@ -90,7 +115,9 @@ struct Metrics {
     mutating func measure(_ event: Metric.Event, since start: Instant, at now: Instant) {
         guard isObserved else { return }
         let series = series(event, at: now)
-        if series.isAllowed { add(milliseconds(since: start, at: now, work: series.work), to: series, at: now) }
+        if series.isAllowed {
+            add(milliseconds(since: start, at: now, work: series.work), to: series, at: now)
+        }
     }
 
     /// - Parameter work: the milliseconds of work, if they differ from those of the metric.
@@ -101,25 +128,40 @@ struct Metrics {
 
     /// Raises the series of periodic work to the count that it has at a certain time, now or a little earlier.
     mutating func raise(_ key: MetricsKey, to count: Int, value: Double, at time: Instant) {
-        guard count > 0, let series = series(key, at: time), series.isAllowed, count > series.count else { return }
+        guard count > 0,
+            let series = series(key, at: time),
+            series.isAllowed,
+            count > series.count
+        else {
+            return
+        }
+
         let interval = Self.number(of: time)
         if key.metric.kind == .summary {
             // Add some separate samples, so that the quantiles differ.
-            for _ in 1..<min(count - series.count, 16) { series.add(varied(value), at: time, in: interval) }
+            for _ in 1..<min(count - series.count, 16) {
+                series.add(varied(value), at: time, in: interval)
+            }
         }
+
         let last = key.metric.kind == .summary ? varied(value) : value
         series.add(last, times: count - series.count, at: time, in: interval)
     }
 
     private mutating func add(_ value: Double, to series: MetricsSeries, at now: Instant) {
         guard series.isAllowed else { return }
+
         if now >= end {
             number = Self.number(of: now)
             end = Self.start(of: number + 1)
         }
+
         series.add(value, at: now, in: number)
         guard keepsEvents, events.count < Self.maxBufferedEvents else { return }
-        for name in series.key.names { events.append(MetricsEvent(name: name, key: series.key, value: value)) }
+
+        for name in series.key.names {
+            events.append(MetricsEvent(name: name, key: series.key, value: value))
+        }
     }
 
     // MARK: Series
@@ -132,16 +174,24 @@ struct Metrics {
     }
 
     private mutating func series(_ metric: Metric, at now: Instant) -> MetricsSeries {
-        if let known = plain[metric.slot] { return known }
+        if let known = plain[metric.slot] {
+            return known
+        }
         let series = MetricsSeries(MetricsKey(metric), isAllowed: filter.allows(metric.name), at: now)
         plain[metric.slot] = series
         return series
     }
 
     private mutating func series(_ key: MetricsKey, at now: Instant) -> MetricsSeries? {
-        if key.values.isEmpty { return series(key.metric, at: now) }
-        if let known = labelled[key] { return known }
+        if key.values.isEmpty {
+            return series(key.metric, at: now)
+        }
+        if let known = labelled[key] {
+            return known
+        }
+
         guard labelled.count < Self.seriesLimit else { return nil }
+
         let series = MetricsSeries(key, isAllowed: filter.allows(key.name), at: now)
         labelled[key] = series
         return series
@@ -164,9 +214,13 @@ struct Metrics {
     // MARK: Intervals
 
     /// Returns the number of the last complete interval, or of the current one if the process started in it.
-    func latestInterval(at now: Instant) -> Int64 { max(firstNumber, Self.number(of: now) - 1) }
+    func latestInterval(at now: Instant) -> Int64 {
+        max(firstNumber, Self.number(of: now) - 1)
+    }
 
-    static func start(of number: Int64) -> Instant { Instant(nanoseconds: number * interval.nanoseconds) }
+    static func start(of number: Int64) -> Instant {
+        Instant(nanoseconds: number * interval.nanoseconds)
+    }
 
     static func number(of time: Instant) -> Int64 {
         let (quotient, remainder) = time.nanoseconds.quotientAndRemainder(dividingBy: interval.nanoseconds)

@@ -15,14 +15,24 @@ struct MetricsFilter: Sendable, Equatable {
     /// The beginnings of the names that the agent does not have at all.
     private let missing: [String]
 
-    init(_ telemetry: AgentConfiguration.Telemetry = AgentConfiguration.Telemetry(), missing: [String] = []) {
+    init(
+        _ telemetry: AgentConfiguration.Telemetry = AgentConfiguration.Telemetry(),
+        missing: [String] = []
+    ) {
         standard = telemetry.filterDefault
         self.missing = missing
         let service = Array((telemetry.metricsPrefix + ".").utf8)
+
         // If a prefix is both allowed and blocked, it is blocked.
         var found: [String: Bool] = [:]
-        for prefix in telemetry.allowedPrefixes { found[prefix] = true }
-        for prefix in telemetry.blockedPrefixes { found[prefix] = false }
+        for prefix in telemetry.allowedPrefixes {
+            found[prefix] = true
+        }
+
+        for prefix in telemetry.blockedPrefixes {
+            found[prefix] = false
+        }
+
         let sorted = found.sorted { ($1.key.utf8.count, $0.key) < ($0.key.utf8.count, $1.key) }
         for (prefix, allows) in sorted {
             let bytes = Array(prefix.utf8)
@@ -34,12 +44,16 @@ struct MetricsFilter: Sendable, Equatable {
         }
     }
 
-    func knows(_ name: String) -> Bool { !missing.contains { name.utf8.starts(with: $0.utf8) } }
+    func knows(_ name: String) -> Bool {
+        !missing.contains { name.utf8.starts(with: $0.utf8) }
+    }
 
     /// - Parameter name: The name without the service's prefix, such as `raft.apply`.
     func allows(_ name: String) -> Bool {
         guard knows(name) else { return false }
-        for rule in rules where name.utf8.starts(with: rule.prefix) { return rule.allows }
+        for rule in rules where name.utf8.starts(with: rule.prefix) {
+            return rule.allows
+        }
         return standard
     }
 }
@@ -71,7 +85,8 @@ extension AgentConfiguration {
         return (raft.logStore.backend == "boltdb" ? ["raft.wal."] : [])
             + (release.has(.noDoubledMetrics) ? ["consul.members.", "consul.state."] : [])
             + (release.has(.certificateMetrics)
-                ? [] : ["leaf-certs.cert_", "leaf-certs.consecutive_", "leaf-certs.renewal_"])
+                ? []
+                : ["leaf-certs.cert_", "leaf-certs.consecutive_", "leaf-certs.renewal_"])
             + (release.has(.noRaftMetrics) ? ["memberlist.", "raft.", "serf."] : [])
     }
 }
@@ -80,5 +95,7 @@ extension AgentConfiguration.Telemetry {
     /// True if metrics are sent to a server or kept for Prometheus. The names of gauges then contain the host's name.
     var hasSinks: Bool { prometheusRetentionTime > .zero || sendsMetrics }
 
-    var sendsMetrics: Bool { !statsdAddress.isEmpty || !statsiteAddress.isEmpty || !dogstatsdAddress.isEmpty }
+    var sendsMetrics: Bool {
+        !statsdAddress.isEmpty || !statsiteAddress.isEmpty || !dogstatsdAddress.isEmpty
+    }
 }

@@ -13,7 +13,9 @@ struct MetricsPrometheus {
         var lines: [[String]: String] = [:]
     }
 
-    init(prefix: String = "consul") { self.prefix = Self.flat(prefix) }
+    init(prefix: String = "consul") {
+        self.prefix = Self.flat(prefix)
+    }
 
     /// The names in order, the series without labels first.
     var text: String {
@@ -22,10 +24,15 @@ struct MetricsPrometheus {
             text += "# HELP \(name) \(family.help)\n# TYPE \(name) \(family.kind.rawValue)\n"
             let ordered = family.lines.sorted { a, b in
                 a.key.count == b.key.count
-                    ? a.key.lexicographicallyPrecedes(b.key) { $0.precedesInBytes($1) } : a.key.count < b.key.count
+                    ? a.key.lexicographicallyPrecedes(b.key) { $0.precedesInBytes($1) }
+                    : a.key.count < b.key.count
             }
-            for (_, lines) in ordered { text += lines }
+
+            for (_, lines) in ordered {
+                text += lines
+            }
         }
+
         return text
     }
 
@@ -34,7 +41,9 @@ struct MetricsPrometheus {
         let names = metric.startWords.isEmpty ? [metric.name] : metric.startWords.map { metric.named($0) }
         for name in names {
             let lines = metric.kind == .summary ? Self.summary([], sum: 0, count: 0) : [("", [], 0)]
-            for name in metric.emitted(as: name) { put(metric, name, Array(zip(metric.labels, labels)), lines) }
+            for name in metric.emitted(as: name) {
+                put(metric, name, Array(zip(metric.labels, labels)), lines)
+            }
         }
     }
 
@@ -43,8 +52,12 @@ struct MetricsPrometheus {
         let key = series.key
         let lines =
             key.metric.kind == .summary
-            ? Self.summary(samples, sum: series.sum, count: series.count) : [("", [], series.sum)]
-        for name in key.names { put(key.metric, name, Array(key.labels), lines) }
+            ? Self.summary(samples, sum: series.sum, count: series.count)
+            : [("", [], series.sum)]
+
+        for name in key.names {
+            put(key.metric, name, Array(key.labels), lines)
+        }
     }
 
     /// - Parameter hostname: Comes before the name; empty for none.
@@ -52,14 +65,19 @@ struct MetricsPrometheus {
         let key = MetricsKey(metric, reading.values)
         let host = hostname.isEmpty ? "" : hostname + "."
         let labels = key.labels.sorted { $0.0 < $1.0 }
-        for name in key.names { put(metric, host + name, labels, [("", [], reading.value)]) }
+        for name in key.names {
+            put(metric, host + name, labels, [("", [], reading.value)])
+        }
     }
 
     mutating func add(process readings: [GaugeReading], of metric: Metric) {
         let lines = readings.map { reading -> Line in
-            if let suffix = reading.values.first, suffix.hasPrefix("_") { return (suffix, [], reading.value) }
+            if let suffix = reading.values.first, suffix.hasPrefix("_") {
+                return (suffix, [], reading.value)
+            }
             return ("", Array(zip(metric.labels, reading.values)), reading.value)
         }
+
         put(metric.name, metric.kind, metric.help, [], lines)
     }
 
@@ -72,7 +90,13 @@ struct MetricsPrometheus {
     }
 
     /// Adds a series, in place of an earlier one with the same labels.
-    mutating func put(_ name: String, _ kind: Metric.Kind, _ help: String, _ labels: [Label], _ lines: [Line]) {
+    mutating func put(
+        _ name: String,
+        _ kind: Metric.Kind,
+        _ help: String,
+        _ labels: [Label],
+        _ lines: [Line]
+    ) {
         families[name, default: Family(kind: kind, help: help)].lines[labels.map(\.value)] = lines.map {
             Self.text(name + $0.suffix, labels + $0.labels, $0.value)
         }.joined()
@@ -92,13 +116,17 @@ struct MetricsPrometheus {
 
     /// Replaces characters that a name must not contain with underscores, as go-metrics does.
     package static func flat(_ name: String) -> String {
-        String(decoding: name.utf8.map { " .=-/".utf8.contains($0) ? UInt8(ascii: "_") : $0 }, as: UTF8.self)
+        String(
+            decoding: name.utf8.map { " .=-/".utf8.contains($0) ? UInt8(ascii: "_") : $0 },
+            as: UTF8.self
+        )
     }
 
     private static func escaped(_ value: String) -> String {
         guard value.utf8.contains(where: { $0 == UInt8(ascii: "\\") || $0 == UInt8(ascii: "\"") || $0 == 0x0a }) else {
             return value
         }
+
         var text = ""
         for character in value.unicodeScalars {
             switch character {
@@ -108,6 +136,7 @@ struct MetricsPrometheus {
             default: text.unicodeScalars.append(character)
             }
         }
+
         return text
     }
 }
@@ -131,6 +160,7 @@ struct MetricsSummary: JSONWritable {
                 json.member("Name", "\(prefix).\(host)\(name)")
                 json.member("Value", value)
             }
+
             json.array("Points") { _ in }
             write("Counters", series.filter { $0.key.metric.kind == .counter }, to: &json, write)
             write("Samples", series.filter { $0.key.metric.kind == .summary }, to: &json, write)
@@ -139,7 +169,9 @@ struct MetricsSummary: JSONWritable {
 
     /// Writes the entries in Consul's order: by name, then by labels.
     private func write<Value>(
-        _ member: StaticString, _ all: [(key: MetricsKey, Value)], to json: inout JSONWriter,
+        _ member: StaticString,
+        _ all: [(key: MetricsKey, Value)],
+        to json: inout JSONWriter,
         _ write: (inout JSONWriter, String, Value) -> Void
     ) {
         let entries = all.flatMap { key, value in
@@ -147,6 +179,7 @@ struct MetricsSummary: JSONWritable {
                 (name: name, flat: key.labels.reduce(name) { "\($0);\($1.0)=\($1.1)" }, key: key, value: value)
             }
         }
+
         json.array(member) { json in
             for entry in entries.sorted(by: { $0.flat.precedesInBytes($1.flat) }) {
                 json.object { json in

@@ -24,7 +24,8 @@ final class MetricsSeries {
 
     init(_ key: MetricsKey, isAllowed: Bool, at now: Instant) {
         self.key = key
-        (work, isSummary) = (key.metric.work, key.metric.kind == .summary)
+        work = key.metric.work
+        isSummary = key.metric.kind == .summary
         self.isAllowed = isAllowed
         updated = now
     }
@@ -36,13 +37,20 @@ final class MetricsSeries {
             current = MetricsAggregate()
             self.interval = interval
         }
+
         current.add(value, times: times)
         current.updated = now
         count += times
         sum += value * Double(times)
         updated = now
         guard isSummary else { return }
-        if window.count < Self.windowCapacity { window.append((now, value)) } else { window[next] = (now, value) }
+
+        if window.count < Self.windowCapacity {
+            window.append((now, value))
+        } else {
+            window[next] = (now, value)
+        }
+
         next = (next + 1) % Self.windowCapacity
     }
 
@@ -68,13 +76,21 @@ struct MetricsKey: QuicklyHashed, Sendable {
         self.metric = metric
         self.values = values
         var hash = FNV1a()
-        for value in values { hash.add(value.utf8) }
+        for value in values {
+            hash.add(value.utf8)
+        }
+
         digest = hash.value &+ UInt64(metric.slot)
     }
 
-    init(_ event: Metric.Event, _ values: [String] = []) { self.init(event.metric, values) }
+    init(_ event: Metric.Event, _ values: [String] = []) {
+        self.init(event.metric, values)
+    }
 
-    static func == (a: MetricsKey, b: MetricsKey) -> Bool { a.metric === b.metric && a.values == b.values }
+    static func == (a: MetricsKey, b: MetricsKey) -> Bool {
+        a.metric === b.metric && a.values == b.values
+    }
+
     var name: String { hasWord ? metric.named(values.first ?? "") : metric.name }
     var names: [String] { metric.emitted(as: name) }
     var labelValues: ArraySlice<String> { hasWord ? values.dropFirst() : values[...] }

@@ -26,37 +26,65 @@ struct PeriodicWork: Sendable {
     var value: Double?
 
     private static func gossip(
-        _ event: Metric.Event, _ word: String? = nil, lan: Duration, wan: Duration, _ activities: (Activity, Activity),
+        _ event: Metric.Event,
+        _ word: String? = nil,
+        lan: Duration,
+        wan: Duration,
+        _ activities: (Activity, Activity),
         value: Double? = nil
     ) -> [PeriodicWork] {
         [("lan", lan, activities.0), ("wan", wan, activities.1)].map { network, interval, activity in
             let values = (word.map { [$0] } ?? []) + [network]
-            return PeriodicWork(event: event, values: values, pace: .every(interval, while: activity), value: value)
+            return PeriodicWork(
+                event: event,
+                values: values,
+                pace: .every(interval, while: activity),
+                value: value
+            )
         }
     }
 
-    private static func follower(_ event: Metric.Event, _ interval: Int64, _ type: String? = nil) -> PeriodicWork {
+    private static func follower(
+        _ event: Metric.Event,
+        _ interval: Int64,
+        _ type: String? = nil
+    ) -> PeriodicWork {
         PeriodicWork(
-            event: event, values: type.map { [$0] } ?? [], pace: .every(.milliseconds(interval), while: .following))
+            event: event,
+            values: type.map { [$0] } ?? [],
+            pace: .every(.milliseconds(interval), while: .following)
+        )
     }
 
     private static func leader(_ event: Metric.Event, _ interval: Int64) -> PeriodicWork {
-        PeriodicWork(event: event, pace: .every(.milliseconds(interval), while: .leadingOthers), isForEachPeer: true)
+        PeriodicWork(
+            event: event,
+            pace: .every(.milliseconds(interval), while: .leadingOthers),
+            isForEachPeer: true
+        )
     }
 
     private static func file(
-        _ event: Metric.Event, _ values: [String] = [], _ pace: Pace = .entry, _ value: Double? = nil
-    ) -> PeriodicWork { PeriodicWork(event: event, values: values, pace: pace, format: .boltDB, value: value) }
+        _ event: Metric.Event,
+        _ values: [String] = [],
+        _ pace: Pace = .entry,
+        _ value: Double? = nil
+    ) -> PeriodicWork {
+        PeriodicWork(event: event, values: values, pace: pace, format: .boltDB, value: value)
+    }
 
     private static func wal() -> [PeriodicWork] {
         let check = Pace.every(verification, while: .replicating)
         let all: [(Metric.Event, String, Pace, Double)] = [
-            (.walStatistics, "log_appends", .entry, 1), (.walStatistics, "log_entries_written", .entry, 1),
+            (.walStatistics, "log_appends", .entry, 1),
+            (.walStatistics, "log_entries_written", .entry, 1),
             (.walStatistics, "log_entry_bytes_written", .entry, 350),
             (.walStatistics, "log_entries_read", .entryRead, 1),
-            (.walStatistics, "log_entry_bytes_read", .entryRead, 350), (.logVerifier, "checkpoints_written", check, 1),
+            (.walStatistics, "log_entry_bytes_read", .entryRead, 350),
+            (.logVerifier, "checkpoints_written", check, 1),
             (.logVerifier, "ranges_verified", check, 1),
         ]
+
         return all.map { PeriodicWork(event: $0, values: [$1], pace: $2, format: .wal, value: $3) }
     }
 
@@ -81,25 +109,54 @@ struct PeriodicWork: Sendable {
         + gossip(.memberlistPushPull, lan: .seconds(30), wan: .seconds(60), (.inLAN, .inWAN))
         + ["accept", "connect"].flatMap {
             gossip(.memberlistTCP, $0, lan: .seconds(30), wan: .seconds(60), (.inLAN, .inWAN), value: 1)
-        } + gossip(.memberlistTCP, "sent", lan: .seconds(30), wan: .seconds(60), (.inLAN, .inWAN), value: 740)
+        }
+        + gossip(
+            .memberlistTCP,
+            "sent",
+            lan: .seconds(30),
+            wan: .seconds(60),
+            (.inLAN, .inWAN),
+            value: 740
+        )
         + ["received", "sent"].flatMap {
-            gossip(.memberlistUDP, $0, lan: .milliseconds(480), wan: .milliseconds(2500), (.inLAN, .inWAN), value: 107)
+            gossip(
+                .memberlistUDP,
+                $0,
+                lan: .milliseconds(480),
+                wan: .milliseconds(2500),
+                (.inLAN, .inWAN),
+                value: 107
+            )
         } + [
             PeriodicWork(event: .runtimePause, pace: .collection, value: Double(RuntimeGauges.pause)),
             PeriodicWork(event: .raftMainSaturation, pace: .every(.milliseconds(1400), while: .serving)),
             PeriodicWork(event: .raftFSMSaturation, pace: .every(.seconds(3), while: .serving)),
-            PeriodicWork(event: .raftLastContact, pace: .every(.milliseconds(230), while: .leadingOthers)),
-            leader(.raftHeartbeat, 150), leader(.raftHeartbeatByName, 150), leader(.raftReplication, 66),
+            PeriodicWork(
+                event: .raftLastContact,
+                pace: .every(.milliseconds(230), while: .leadingOthers)
+            ),
+            leader(.raftHeartbeat, 150),
+            leader(.raftHeartbeatByName, 150),
+            leader(.raftReplication, 66),
             leader(.raftReplicationByName, 66),
             PeriodicWork(event: .raftReplicated, pace: .ownEntry, isForEachPeer: true, value: 1),
             PeriodicWork(event: .raftReplicatedByName, pace: .ownEntry, isForEachPeer: true, value: 1),
-            follower(.raftAppendEntries, 46), follower(.raftProcessHeartbeat, 150), follower(.raftRPCType, 46),
-            follower(.raftRPCDecode, 66, "AppendEntries"), follower(.raftRPCDecode, 150, "Heartbeat"),
-            follower(.raftRPCEnqueue, 66, "AppendEntries"), follower(.raftRPCEnqueue, 150, "Heartbeat"),
-            follower(.raftRPCRespond, 66, "AppendEntries"), follower(.raftRPCRespond, 150, "Heartbeat"),
-            file(.boltStore), file(.boltCapacity, [], .entry, 1800), file(.boltSize, ["logSize"], .entry, 230),
-            file(.boltSize, ["logBatchSize"], .entry, 230), file(.boltSize, ["logsPerBatch"], .entry, 1),
-            file(.boltReads, [], .every(.seconds(5), while: .serving), 1), file(.boltRead, [], .entryRead),
+            follower(.raftAppendEntries, 46),
+            follower(.raftProcessHeartbeat, 150),
+            follower(.raftRPCType, 46),
+            follower(.raftRPCDecode, 66, "AppendEntries"),
+            follower(.raftRPCDecode, 150, "Heartbeat"),
+            follower(.raftRPCEnqueue, 66, "AppendEntries"),
+            follower(.raftRPCEnqueue, 150, "Heartbeat"),
+            follower(.raftRPCRespond, 66, "AppendEntries"),
+            follower(.raftRPCRespond, 150, "Heartbeat"),
+            file(.boltStore),
+            file(.boltCapacity, [], .entry, 1800),
+            file(.boltSize, ["logSize"], .entry, 230),
+            file(.boltSize, ["logBatchSize"], .entry, 230),
+            file(.boltSize, ["logsPerBatch"], .entry, 1),
+            file(.boltReads, [], .every(.seconds(5), while: .serving), 1),
+            file(.boltRead, [], .entryRead),
         ] + fileStatistics() + wal()
 }
 
@@ -127,5 +184,7 @@ struct Stopwatch: Sendable {
         since = isRunning ? now : nil
     }
 
-    func elapsed(at time: Instant) -> Duration { total + (since.map { max(.zero, time - $0) } ?? .zero) }
+    func elapsed(at time: Instant) -> Duration {
+        total + (since.map { max(.zero, time - $0) } ?? .zero)
+    }
 }

@@ -11,9 +11,16 @@ struct AgentHealthView: JSONWritable, Sendable {
     /// status.
     static func aggregated(_ checks: [HealthCheck]) -> HealthStatus {
         let others = checks.filter { !$0.isMaintenance }
-        if others.contains(where: { !$0.status.isValid }) { return HealthStatus("") }
-        if others.count < checks.count { return .maintenance }
-        if others.contains(where: { $0.status == .critical }) { return .critical }
+        if others.contains(where: { !$0.status.isValid }) {
+            return HealthStatus("")
+        }
+        if others.count < checks.count {
+            return .maintenance
+        }
+        if others.contains(where: { $0.status == .critical }) {
+            return .critical
+        }
+
         return others.contains { $0.status == .warning } ? .warning : .passing
     }
 
@@ -21,8 +28,16 @@ struct AgentHealthView: JSONWritable, Sendable {
         json.object { json in
             json.member("AggregatedStatus", status.name)
             json.member("Service", service)
-            if service == nil { return json.member("Checks", JSONValue.null) }
-            json.array("Checks") { json in for check in checks { write(check, to: &json) } }
+
+            if service == nil {
+                return json.member("Checks", JSONValue.null)
+            }
+
+            json.array("Checks") { json in
+                for check in checks {
+                    write(check, to: &json)
+                }
+            }
         }
     }
 
@@ -33,7 +48,9 @@ struct AgentHealthView: JSONWritable, Sendable {
             {"Interval":"0s","Timeout":"0s","DeregisterCriticalServiceAfter":"0s","HTTP":"","Header":null,"Method":"",
              "Body":"","TLSServerName":"","TLSSkipVerify":false,"TCP":"","TCPUseTLS":false,"UDP":"","GRPC":"",
              "OSService":"","GRPCUseTLS":false}
-            """.utf8))
+            """.utf8
+        )
+    )
 
     /// Writes a check as Consul's client library has it: without type, interval and timeout, but with every field of an
     /// empty definition.
@@ -57,7 +74,9 @@ struct AgentHealthView: JSONWritable, Sendable {
 }
 
 /// The proxy part of a service as its agent shows it (`consul api AgentServiceConnectProxyConfig`).
-struct AgentProxyView: Sendable { let proxy: ConnectProxyConfig }
+struct AgentProxyView: Sendable {
+    let proxy: ConnectProxyConfig
+}
 
 extension AgentProxyView: JSONWritable {
     func write(to json: inout JSONWriter) {
@@ -68,15 +87,20 @@ extension AgentProxyView: JSONWritable {
             json.member("LocalServicePort", unlessZero: proxy.localServicePort)
             json.member("LocalServiceSocketPath", unlessEmpty: proxy.localServiceSocketPath)
             json.member("Mode", unlessEmpty: proxy.mode)
+
             if proxy.transparentProxy != TransparentProxyConfig() {
                 json.member("TransparentProxy", unlessNil: proxy.transparentProxy)
             }
+
             json.member("Config", unlessEmpty: proxy.config)
             json.member("Upstreams", unlessEmpty: proxy.upstreams.map { AgentUpstreamView(upstream: $0) })
             json.object("MeshGateway") { $0.member("Mode", unlessEmpty: proxy.meshGatewayMode) }
             json.key("Expose")
             writeExpose(to: &json)
-            if proxy.accessLogs != AccessLogsConfig() { json.member("AccessLogs", unlessNil: proxy.accessLogs) }
+
+            if proxy.accessLogs != AccessLogsConfig() {
+                json.member("AccessLogs", unlessNil: proxy.accessLogs)
+            }
         }
     }
 
@@ -84,7 +108,12 @@ extension AgentProxyView: JSONWritable {
         json.object { json in
             json.member("Checks", ifTrue: proxy.expose.checks)
             guard !proxy.expose.paths.isEmpty else { return }
-            json.array("Paths") { json in for path in proxy.expose.paths { write(path, to: &json) } }
+
+            json.array("Paths") { json in
+                for path in proxy.expose.paths {
+                    write(path, to: &json)
+                }
+            }
         }
     }
 

@@ -41,7 +41,12 @@ extension AutopilotConfiguration: GoStruct {
         lastContactThreshold = duration("LastContactThreshold", &object, default: lastContactThreshold)
         maxTrailingLogs = object.integer("MaxTrailingLogs", as: UInt64.self, type: "uint64") ?? maxTrailingLogs
         minQuorum = object.integer("MinQuorum", as: UInt64.self, type: "uint") ?? minQuorum
-        serverStabilizationTime = duration("ServerStabilizationTime", &object, default: serverStabilizationTime)
+        serverStabilizationTime = duration(
+            "ServerStabilizationTime",
+            &object,
+            default: serverStabilizationTime
+        )
+
         redundancyZoneTag = object.string("RedundancyZoneTag")
         disableUpgradeMigration = object.bool("DisableUpgradeMigration")
         upgradeVersionTag = object.string("UpgradeVersionTag")
@@ -50,7 +55,11 @@ extension AutopilotConfiguration: GoStruct {
     }
 
     /// Returns the field's duration. A missing field gives the default, but null gives zero.
-    private func duration(_ name: String, _ object: inout JSONObjectReader, default fallback: Duration) -> Duration {
+    private func duration(
+        _ name: String,
+        _ object: inout JSONObjectReader,
+        default fallback: Duration
+    ) -> Duration {
         let isThere = object.has(name)
         return object.readableDuration(name) ?? (isThere ? .zero : fallback)
     }

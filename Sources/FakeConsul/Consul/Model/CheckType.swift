@@ -19,7 +19,9 @@
         set { probe[keyPath: field] = newValue }
     }
 
-    enum Kind: Sendable { case ttl, http, tcp, udp, grpc, docker, osService, script, h2Ping, alias }
+    enum Kind: Sendable {
+        case ttl, http, tcp, udp, grpc, docker, osService, script, h2Ping, alias
+    }
 
     private var isAlias: Bool { !probe.aliasNode.isEmpty || !probe.aliasService.isEmpty }
     var isScript: Bool { !probe.scriptArguments.isEmpty }
@@ -27,39 +29,72 @@
     /// True if the agent has to probe something, which requires an interval.
     private var isProbed: Bool {
         isScript
-            || ![probe.http, probe.tcp, probe.udp, probe.grpc, probe.h2Ping, probe.osService].allSatisfy(\.isEmpty)
+            || ![
+                probe.http, probe.tcp, probe.udp, probe.grpc, probe.h2Ping, probe.osService,
+            ].allSatisfy(\.isEmpty)
     }
 
     /// The kind of check that Consul runs, or nil if the definition is incomplete. If it names several kinds, Consul's
     /// order of precedence applies. That of the check's `Type` field differs.
     var kind: Kind? {
-        if probe.ttl > .zero { return .ttl }
-        if probe.interval > .zero {
-            if !probe.http.isEmpty { return .http }
-            if !probe.tcp.isEmpty { return .tcp }
-            if !probe.udp.isEmpty { return .udp }
-            if !probe.grpc.isEmpty { return .grpc }
-            if isScript && !probe.dockerContainerID.isEmpty { return .docker }
-            if !probe.osService.isEmpty { return .osService }
-            if isScript { return .script }
-            if !probe.h2Ping.isEmpty { return .h2Ping }
+        if probe.ttl > .zero {
+            return .ttl
         }
+
+        if probe.interval > .zero {
+            if !probe.http.isEmpty {
+                return .http
+            }
+            if !probe.tcp.isEmpty {
+                return .tcp
+            }
+            if !probe.udp.isEmpty {
+                return .udp
+            }
+            if !probe.grpc.isEmpty {
+                return .grpc
+            }
+            if isScript && !probe.dockerContainerID.isEmpty {
+                return .docker
+            }
+            if !probe.osService.isEmpty {
+                return .osService
+            }
+            if isScript {
+                return .script
+            }
+            if !probe.h2Ping.isEmpty {
+                return .h2Ping
+            }
+        }
+
         return isAlias ? .alias : nil
     }
 
     /// Consul's error for an invalid definition, without the prefix `Invalid check: `. Nil if the definition is valid.
     var refusal: String? {
-        if probe.interval > .zero && probe.ttl > .zero { return "Interval and TTL cannot both be specified" }
+        if probe.interval > .zero && probe.ttl > .zero {
+            return "Interval and TTL cannot both be specified"
+        }
         if isProbed && probe.interval <= .zero {
             return "Interval must be > 0 for Script, HTTP, H2PING, TCP, UDP or OSService checks"
         }
-        if isProbed && isAlias { return "Interval cannot be set for Alias checks" }
-        if isAlias && probe.ttl > .zero { return "TTL must be not be set for Alias checks" }
-        if !isProbed && !isAlias && probe.ttl <= .zero { return "TTL must be > 0 for TTL checks" }
-        if outputMaxSize < 0 { return "MaxOutputMaxSize must be positive" }
+        if isProbed && isAlias {
+            return "Interval cannot be set for Alias checks"
+        }
+        if isAlias && probe.ttl > .zero {
+            return "TTL must be not be set for Alias checks"
+        }
+        if !isProbed && !isAlias && probe.ttl <= .zero {
+            return "TTL must be > 0 for TTL checks"
+        }
+        if outputMaxSize < 0 {
+            return "MaxOutputMaxSize must be positive"
+        }
         if failuresBeforeWarning > failuresBeforeCritical {
             return "FailuresBeforeWarning can't be higher than FailuresBeforeCritical"
         }
+
         return nil
     }
 }
@@ -69,16 +104,25 @@ extension CheckType: GoStruct {
     static let shape = JSONStruct.aliased(
         "structs.CheckType",
         adding: addedFields + [
-            "H2PingUseTLSSnake bool=h2ping_use_tls", "ServiceID string=ServiceID", "ServiceIDSnake string=service_id",
-        ])
+            "H2PingUseTLSSnake bool=h2ping_use_tls",
+            "ServiceID string=ServiceID",
+            "ServiceIDSnake string=service_id",
+        ]
+    )
 
     /// The fields that the anonymous structs for checks have in common.
     static let addedFields = [
-        "Interval interface {}", "Timeout interface {}", "TTL interface {}",
-        "DeregisterCriticalServiceAfter interface {}", "Args []string=args", "ScriptArgsSnake []string=script_args",
+        "Interval interface {}",
+        "Timeout interface {}",
+        "TTL interface {}",
+        "DeregisterCriticalServiceAfter interface {}",
+        "Args []string=args",
+        "ScriptArgsSnake []string=script_args",
         "DeregisterCriticalServiceAfterSnake interface {}=deregister_critical_service_after",
-        "DockerContainerIDSnake string=docker_container_id", "TLSServerNameSnake string=tls_server_name",
-        "TLSSkipVerifySnake bool=tls_skip_verify", "TCPUseTLSSnake bool=tcp_use_tls",
+        "DockerContainerIDSnake string=docker_container_id",
+        "TLSServerNameSnake string=tls_server_name",
+        "TLSSkipVerifySnake bool=tls_skip_verify",
+        "TCPUseTLSSnake bool=tcp_use_tls",
         "GRPCUseTLSSnake bool=grpc_use_tls",
     ]
 
@@ -113,7 +157,12 @@ extension CheckType: GoStruct {
         field("SuccessBeforePassing", &successBeforePassing)
         field("FailuresBeforeWarning", &failuresBeforeWarning)
         field("FailuresBeforeCritical", &failuresBeforeCritical)
-        field("DeregisterCriticalServiceAfter", &probe.deregisterCriticalServiceAfter, [.nanoseconds, .snakeCase])
+        field(
+            "DeregisterCriticalServiceAfter",
+            &probe.deregisterCriticalServiceAfter,
+            [.nanoseconds, .snakeCase]
+        )
+
         field("OutputMaxSize", &outputMaxSize)
     }
 
@@ -130,7 +179,16 @@ extension CheckType: GoStruct {
     mutating func decodeShared(_ object: inout JSONObjectReader) {
         probe.scriptArguments = object.strings("ScriptArgs", or: "args", "script_args") ?? []
         decodeHTTP2Ping(&object)
-        object.read(&self, except: "CheckID", "Name", "Status", "Notes", "ScriptArgs", "H2PING", "H2PingUseTLS")
+        object.read(
+            &self,
+            except: "CheckID",
+            "Name",
+            "Status",
+            "Notes",
+            "ScriptArgs",
+            "H2PING",
+            "H2PingUseTLS"
+        )
     }
 
     /// Reads the HTTP/2 ping. With a target, TLS is on unless a field turns it off. Without a target, it is off unless
@@ -172,9 +230,11 @@ extension CheckDefinition {
     static let shape = JSONStruct.aliased(
         "structs.CheckDefinition",
         adding: CheckType.addedFields + [
-            "ServiceIDSnake string=service_id", "H2PingUseTLSSnake bool=h2ping_use_tls",
+            "ServiceIDSnake string=service_id",
+            "H2PingUseTLSSnake bool=h2ping_use_tls",
             "DisableRedirectsSnake bool=disable_redirects",
-        ])
+        ]
+    )
 
     init(_ object: inout JSONObjectReader) {
         type.checkID = object.string("ID", type: "types.CheckID")
@@ -184,6 +244,9 @@ extension CheckDefinition {
         token = object.string("Token")
         type.status = object.string("Status")
         type.decodeShared(&object)
-        if object.bool("disable_redirects") { type.disablesRedirects = true }
+
+        if object.bool("disable_redirects") {
+            type.disablesRedirects = true
+        }
     }
 }

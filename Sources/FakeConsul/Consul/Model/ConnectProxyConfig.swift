@@ -36,7 +36,9 @@ struct ConnectProxyConfig: PlainGoStruct, Equatable, Sendable {
             "MeshGatewaySnake structs.MeshGatewayConfig=mesh_gateway",
             "TransparentProxySnake structs.TransparentProxyConfig=transparent_proxy",
             "AccessLogsSnake structs.AccessLogsConfig=access_logs",
-        ])
+        ]
+    )
+
     static var clientName: String { "AgentServiceConnectProxyConfig" }
 
     /// Consul's encoder overrides the first two fields, so they come first in JSON.
@@ -48,11 +50,16 @@ struct ConnectProxyConfig: PlainGoStruct, Equatable, Sendable {
         field("DestinationServiceID", &destinationServiceID, [.omitEmpty, .snakeCase])
         field("LocalServiceAddress", &localServiceAddress, [.omitEmpty, .snakeCase])
         field("LocalServicePort", &localServicePort, [.omitEmpty, .snakeCase])
+
         if field.has(.meshPorts) {
             field(
-                "LocalServicePorts", &localServicePorts, [.omitEmpty, .snakeCase, .unfiltered],
-                type: "structs.ServicePorts")
+                "LocalServicePorts",
+                &localServicePorts,
+                [.omitEmpty, .snakeCase, .unfiltered],
+                type: "structs.ServicePorts"
+            )
         }
+
         field("LocalServiceSocketPath", &localServiceSocketPath, [.omitEmpty, .snakeCase])
         field("Mode", &mode, type: "structs.ProxyMode")
         field("Config", &config, .omitEmpty)
@@ -66,7 +73,9 @@ struct ConnectProxyConfig: PlainGoStruct, Equatable, Sendable {
         // Few services are proxies; the others take one byte.
         var isEmpty = self == ConnectProxyConfig()
         io(&isEmpty)
-        if !isEmpty { members(&io) }
+        if !isEmpty {
+            members(&io)
+        }
     }
 }
 
@@ -138,7 +147,9 @@ extension JSONWriter {
     /// Writes an opaque object, unless it is nil or empty.
     mutating func member(_ name: StaticString, unlessEmpty config: JSONValue?) {
         guard let config else { return }
-        if case .object(let members) = config, members.isEmpty { return }
+        if case .object(let members) = config, members.isEmpty {
+            return
+        }
         member(name, config)
     }
 }
@@ -169,9 +180,11 @@ struct ExposePath: PlainGoStruct, Equatable, Sendable {
     static let shape = JSONStruct.aliased(
         "structs.ExposePath",
         adding: [
-            "ListenerPortSnake int=listener_port", "LocalPathPortSnake int=local_path_port",
+            "ListenerPortSnake int=listener_port",
+            "LocalPathPortSnake int=local_path_port",
             "ParsedFromCheckSnake bool=parsed_from_check",
-        ])
+        ]
+    )
 
     mutating func members(_ field: inout some FieldVisitor) {
         field("ListenerPort", &listenerPort, [.omitEmpty, .snakeCase])
@@ -207,21 +220,28 @@ struct Upstream: PlainGoStruct, Equatable, Sendable {
 
     /// The address that the proxy listens on for this upstream.
     var bindAddress: String {
-        if localBindPort == 0 && localBindAddress.isEmpty && !localBindSocketPath.isEmpty { return localBindSocketPath }
+        if localBindPort == 0 && localBindAddress.isEmpty && !localBindSocketPath.isEmpty {
+            return localBindSocketPath
+        }
         return (localBindAddress.isEmpty ? "127.0.0.1" : localBindAddress).withPort(localBindPort)
     }
 
     static let shape = JSONStruct.aliased(
         "structs.Upstream",
         adding: [
-            "DestinationTypeSnake string=destination_type", "DestinationPartitionSnake string=destination_partition",
-            "DestinationNamespaceSnake string=destination_namespace", "DestinationPeerSnake string=destination_peer",
-            "DestinationNameSnake string=destination_name", "DestinationPortSnake string=destination_port @meshPorts",
-            "LocalBindAddressSnake string=local_bind_address", "LocalBindPortSnake int=local_bind_port",
+            "DestinationTypeSnake string=destination_type",
+            "DestinationPartitionSnake string=destination_partition",
+            "DestinationNamespaceSnake string=destination_namespace",
+            "DestinationPeerSnake string=destination_peer",
+            "DestinationNameSnake string=destination_name",
+            "DestinationPortSnake string=destination_port @meshPorts",
+            "LocalBindAddressSnake string=local_bind_address",
+            "LocalBindPortSnake int=local_bind_port",
             "LocalBindSocketPathSnake string=local_bind_socket_path",
             "LocalBindSocketModeSnake string=local_bind_socket_mode",
             "MeshGatewaySnake structs.MeshGatewayConfig=mesh_gateway",
-        ])
+        ]
+    )
 
     mutating func members(_ field: inout some FieldVisitor) {
         field("DestinationType", &destinationType, .snakeCase)
@@ -229,7 +249,11 @@ struct Upstream: PlainGoStruct, Equatable, Sendable {
         field("DestinationPartition", &destinationPartition, [.omitEmpty, .snakeCase])
         field("DestinationPeer", &destinationPeer, [.omitEmpty, .snakeCase])
         field("DestinationName", &destinationName, .snakeCase)
-        if field.has(.meshPorts) { field("DestinationPort", &destinationPort, [.omitEmpty, .snakeCase]) }
+
+        if field.has(.meshPorts) {
+            field("DestinationPort", &destinationPort, [.omitEmpty, .snakeCase])
+        }
+
         field("Datacenter", &datacenter)
         field("LocalBindAddress", &localBindAddress, [.omitEmpty, .snakeCase])
         field("LocalBindPort", &localBindPort, [.omitEmpty, .snakeCase])

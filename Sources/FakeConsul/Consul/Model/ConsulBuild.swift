@@ -14,7 +14,9 @@ struct ConsulBuild: Sendable {
     private init(_ line: String) {
         let words = line.split(separator: " ").map(String.init)
         release = ConsulRelease(words[0])!
-        (revision, date, compiler) = (words[1], words[2], words[3])
+        revision = words[1]
+        date = words[2]
+        compiler = words[3]
         envoys = Array(words[4...])
     }
 

@@ -13,31 +13,60 @@ struct ConsulError: Error, Equatable, Sendable {
         self.message = message
     }
 
-    static func badRequest(_ message: String) -> ConsulError { ConsulError(.badRequest, message) }
-    static func notFound(_ message: String) -> ConsulError { ConsulError(.notFound, message) }
-    static func `internal`(_ message: String) -> ConsulError { ConsulError(.internalServerError, message) }
+    static func badRequest(_ message: String) -> ConsulError {
+        ConsulError(.badRequest, message)
+    }
+
+    static func notFound(_ message: String) -> ConsulError {
+        ConsulError(.notFound, message)
+    }
+
+    static func `internal`(_ message: String) -> ConsulError {
+        ConsulError(.internalServerError, message)
+    }
 
     static let aclNotFound = ConsulError(.forbidden, "ACL not found")
     static let noClusterLeader = ConsulError(.internalServerError, "No cluster leader")
     static let noKnownServers = ConsulError(.internalServerError, "No known Consul servers")
-    static let notReadyForConsistentReads = ConsulError(.internalServerError, "Not ready to serve consistent reads")
+
+    static let notReadyForConsistentReads = ConsulError(
+        .internalServerError,
+        "Not ready to serve consistent reads"
+    )
+
     static let connectNotEnabled = ConsulError.internal("Connect must be enabled in order to use this endpoint")
     static let noPathToDatacenter = ConsulError(.internalServerError, "No path to datacenter")
     static let invalidIndex = ConsulError(.badRequest, "Invalid index")
     static let invalidWait = ConsulError(.badRequest, "Invalid wait time")
+
     static let staleAndConsistent = ConsulError(
-        .badRequest, "Cannot specify ?stale with ?consistent, conflicting semantics.")
+        .badRequest,
+        "Cannot specify ?stale with ?consistent, conflicting semantics."
+    )
+
     static let cachedAndConsistent = ConsulError(
-        .badRequest, "Cannot specify ?cached with ?consistent, conflicting semantics.")
+        .badRequest,
+        "Cannot specify ?cached with ?consistent, conflicting semantics."
+    )
+
     static let invalidCacheControl = ConsulError(.badRequest, "Invalid Cache-Control header.")
 }
 
 /// Throws the error if the condition is true.
 func refuse(if isWrong: Bool, _ error: @autoclosure () -> ConsulError) throws(ConsulError) {
-    if isWrong { throw error() }
+    if isWrong {
+        throw error()
+    }
 }
 
 /// Returns the value. If it cannot be had, throws the error for the message that says why.
 func attempt<Value>(
-    _ value: @autoclosure () throws(FormatError) -> Value, _ refusal: (String) -> ConsulError = { .internal($0) }
-) throws(ConsulError) -> Value { do { return try value() } catch { throw refusal(error.message) } }
+    _ value: @autoclosure () throws(FormatError) -> Value,
+    _ refusal: (String) -> ConsulError = { .internal($0) }
+) throws(ConsulError) -> Value {
+    do {
+        return try value()
+    } catch {
+        throw refusal(error.message)
+    }
+}

@@ -17,7 +17,10 @@ package struct Coordinate: GoStruct, Hashable, Sendable {
 
     /// The coordinate of a node without measurements.
     static let origin = Coordinate(
-        vector: Array(repeating: 0, count: dimensions), error: initialError, height: minHeight)
+        vector: Array(repeating: 0, count: dimensions),
+        error: initialError,
+        height: minHeight
+    )
 
     var isValid: Bool { (vector + [error, adjustment, height]).allSatisfy(\.isFinite) }
 
@@ -25,13 +28,18 @@ package struct Coordinate: GoStruct, Hashable, Sendable {
     /// differ.
     package func distance(to other: Coordinate) -> Int64? {
         guard vector.count == other.vector.count else { return nil }
+
         let squares = zip(vector, other.vector).reduce(0.0) { sum, pair in
             let difference = pair.0 - pair.1
             return sum + difference * difference
         }
+
         var seconds = squares.squareRoot() + height + other.height
         let adjusted = seconds + adjustment + other.adjustment
-        if adjusted > 0 { seconds = adjusted }
+        if adjusted > 0 {
+            seconds = adjusted
+        }
+
         let nanoseconds = seconds * 1e9
         // Like Go on 64-bit machines, an overflow gives the smallest integer.
         return nanoseconds.magnitude < 0x1p63 ? Int64(nanoseconds) : .min
@@ -77,6 +85,7 @@ extension Coordinate {
     /// Reads a coordinate from a response of Consul's API.
     package init(_ json: JSONValue) {
         vector = json["Vec"]?.elements.map { Double($0.text) ?? 0 } ?? []
-        (adjustment, height) = (Double(json.text("Adjustment")) ?? 0, Double(json.text("Height")) ?? 0)
+        adjustment = Double(json.text("Adjustment")) ?? 0
+        height = Double(json.text("Height")) ?? 0
     }
 }

@@ -11,9 +11,12 @@ struct FederationState: GoStruct, Sendable {
 
     /// Compares datacenter and gateways, but not times and indexes.
     func isSame(as other: FederationState) -> Bool {
-        guard datacenter.hasSameBytes(as: other.datacenter), meshGateways.count == other.meshGateways.count else {
+        guard datacenter.hasSameBytes(as: other.datacenter),
+            meshGateways.count == other.meshGateways.count
+        else {
             return false
         }
+
         return zip(meshGateways, other.meshGateways).allSatisfy { a, b in
             a.node.isSame(as: b.node) && a.service.isSame(as: b.service) && a.checks.count == b.checks.count
                 && zip(a.checks, b.checks).allSatisfy { $0.isSame(as: $1) }

@@ -6,7 +6,9 @@ struct FetchRequest: Hashable, Sendable, BinaryRecord {
     /// The CA certificates to trust, in PEM. Empty for those of the machine.
     var caCertificates = ""
 
-    mutating func fields(_ io: inout some BinaryFields) { io(&url, &caCertificates) }
+    mutating func fields(_ io: inout some BinaryFields) {
+        io(&url, &caCertificates)
+    }
 }
 
 /// The response to a `FetchRequest`, or the reason why there is none.

@@ -83,7 +83,9 @@ struct HealthCheck: PlainGoStruct, Sendable {
     static let nodeMaintenanceID = "_node_maintenance"
     static let serviceMaintenancePrefix = "_service_maintenance:"
 
-    var isMaintenance: Bool { id == Self.nodeMaintenanceID || id.hasPrefix(Self.serviceMaintenancePrefix) }
+    var isMaintenance: Bool {
+        id == Self.nodeMaintenanceID || id.hasPrefix(Self.serviceMaintenancePrefix)
+    }
 }
 
 /// A check's definition as stored in the catalog (`consul agent/structs HealthCheckDefinition`).
@@ -117,9 +119,13 @@ struct HealthCheckDefinition: PlainGoStruct, Equatable, Sendable {
     static let shape = JSONStruct.aliased(
         "structs.HealthCheckDefinition",
         adding: [
-            "Interval interface {}", "Timeout interface {}", "DeregisterCriticalServiceAfter interface {}",
+            "Interval interface {}",
+            "Timeout interface {}",
+            "DeregisterCriticalServiceAfter interface {}",
             "TTL interface {}",
-        ], unknownFields: .ignored)
+        ],
+        unknownFields: .ignored
+    )
 
     /// Intervals, timeouts and sizes come first, as in Consul. Its encoder writes these durations as text, but the TTL
     /// as a number.
@@ -148,26 +154,53 @@ struct HealthCheckDefinition: PlainGoStruct, Equatable, Sendable {
         field("GRPCUseTLS", &grpcUsesTLS, .omitEmpty)
         field("AliasNode", &aliasNode, .omitEmpty)
         field("AliasService", &aliasService, .omitEmpty)
-        if field.has(.checksFollowSessions) { field("SessionName", &sessionName, .omitEmpty) }
+
+        if field.has(.checksFollowSessions) {
+            field("SessionName", &sessionName, .omitEmpty)
+        }
+
         field("TTL", &ttl, [.omitEmpty, .nanoseconds])
     }
 
     /// Nearly all checks in the catalog have an empty definition. This writes it without visiting each field.
-    func write(to json: inout JSONWriter) { json.object { json in if self != Self.empty { visit(by: &json) } } }
+    func write(to json: inout JSONWriter) {
+        json.object { json in
+            if self != Self.empty {
+                visit(by: &json)
+            }
+        }
+    }
 
     private static let empty = Self()
 
     /// The type of the check; empty if the definition is incomplete (`CheckType.Type`).
     var type: String {
         let repeats = interval > .zero
-        if !grpc.isEmpty && repeats { return "grpc" }
-        if !http.isEmpty && repeats { return "http" }
-        if ttl > .zero { return "ttl" }
-        if !tcp.isEmpty && repeats { return "tcp" }
-        if !udp.isEmpty && repeats { return "udp" }
-        if !aliasNode.isEmpty || !aliasService.isEmpty { return "alias" }
-        if !scriptArguments.isEmpty { return !dockerContainerID.isEmpty && repeats ? "docker" : "script" }
-        if !h2Ping.isEmpty && repeats { return "h2ping" }
+        if !grpc.isEmpty && repeats {
+            return "grpc"
+        }
+        if !http.isEmpty && repeats {
+            return "http"
+        }
+        if ttl > .zero {
+            return "ttl"
+        }
+        if !tcp.isEmpty && repeats {
+            return "tcp"
+        }
+        if !udp.isEmpty && repeats {
+            return "udp"
+        }
+        if !aliasNode.isEmpty || !aliasService.isEmpty {
+            return "alias"
+        }
+        if !scriptArguments.isEmpty {
+            return !dockerContainerID.isEmpty && repeats ? "docker" : "script"
+        }
+        if !h2Ping.isEmpty && repeats {
+            return "h2ping"
+        }
+
         return !osService.isEmpty && repeats ? "os_service" : ""
     }
 }
@@ -175,7 +208,10 @@ struct HealthCheckDefinition: PlainGoStruct, Equatable, Sendable {
 /// The status of a check. Not an enum, because the catalog accepts any text.
 struct HealthStatus: Hashable, Sendable {
     let name: String
-    init(_ name: String) { self.name = name }
+
+    init(_ name: String) {
+        self.name = name
+    }
 
     static let passing = HealthStatus("passing")
     static let warning = HealthStatus("warning")

@@ -26,7 +26,11 @@ struct KVPair: BinaryRecord, JSONWritable, Hashable, Sendable {
             json.string(utf8: key.bytes)
             json.member("Flags", flags)
             json.base64("Value", value.isEmpty ? nil : value)
-            if !session.isEmpty { json.member("Session", session) }
+
+            if !session.isEmpty {
+                json.member("Session", session)
+            }
+
             json.member("CreateIndex", createIndex)
             json.member("ModifyIndex", modifyIndex)
         }
@@ -44,9 +48,17 @@ struct KVPair: BinaryRecord, JSONWritable, Hashable, Sendable {
 struct KVKey: BinaryCodable, Hashable, Comparable, Sendable, ExpressibleByStringLiteral {
     let bytes: [UInt8]
 
-    init(_ bytes: [UInt8]) { self.bytes = bytes }
-    init(_ text: String) { bytes = Array(text.utf8) }
-    init(stringLiteral value: String) { self.init(value) }
+    init(_ bytes: [UInt8]) {
+        self.bytes = bytes
+    }
+
+    init(_ text: String) {
+        bytes = Array(text.utf8)
+    }
+
+    init(stringLiteral value: String) {
+        self.init(value)
+    }
 
     static let empty = KVKey([])
 
@@ -56,7 +68,9 @@ struct KVKey: BinaryCodable, Hashable, Comparable, Sendable, ExpressibleByString
     var text: String { GoText.string(bytes) }
 
     /// Returns the first `length` bytes, or the whole key if it is shorter.
-    func prefix(_ length: Int) -> KVKey { length < bytes.count ? KVKey(Array(bytes[..<length])) : self }
+    func prefix(_ length: Int) -> KVKey {
+        length < bytes.count ? KVKey(Array(bytes[..<length])) : self
+    }
 
     func hasPrefix(_ prefix: KVKey) -> Bool {
         prefix.bytes.count <= bytes.count && commonPrefixLength(with: prefix) == prefix.bytes.count
@@ -64,27 +78,41 @@ struct KVKey: BinaryCodable, Hashable, Comparable, Sendable, ExpressibleByString
 
     /// Returns the number of leading bytes that both keys share.
     func commonPrefixLength(with other: KVKey) -> Int {
-        bytes.withUnsafeBufferPointer { a in other.bytes.withUnsafeBufferPointer { b in Self.commonPrefixLength(a, b) }
+        bytes.withUnsafeBufferPointer { a in
+            other.bytes.withUnsafeBufferPointer { b in Self.commonPrefixLength(a, b) }
         }
     }
 
     /// Compares eight bytes at a time, because key lookups spend most of their time here.
     @inline(__always) private static func commonPrefixLength(
-        _ a: UnsafeBufferPointer<UInt8>, _ b: UnsafeBufferPointer<UInt8>
+        _ a: UnsafeBufferPointer<UInt8>,
+        _ b: UnsafeBufferPointer<UInt8>
     ) -> Int {
         let count = min(a.count, b.count)
-        guard let a = UnsafeRawPointer(a.baseAddress), let b = UnsafeRawPointer(b.baseAddress) else { return 0 }
+        guard let a = UnsafeRawPointer(a.baseAddress),
+            let b = UnsafeRawPointer(b.baseAddress)
+        else {
+            return 0
+        }
+
         var position = 0
         while position &+ 8 <= count {
             let difference =
                 a.loadUnaligned(fromByteOffset: position, as: UInt64.self).littleEndian
                 ^ b.loadUnaligned(fromByteOffset: position, as: UInt64.self).littleEndian
-            if difference != 0 { return position &+ difference.trailingZeroBitCount / 8 }
+            if difference != 0 {
+                return position &+ difference.trailingZeroBitCount / 8
+            }
+
             position &+= 8
         }
+
         while position < count,
             a.load(fromByteOffset: position, as: UInt8.self) == b.load(fromByteOffset: position, as: UInt8.self)
-        { position &+= 1 }
+        {
+            position &+= 1
+        }
+
         return position
     }
 
@@ -96,15 +124,23 @@ struct KVKey: BinaryCodable, Hashable, Comparable, Sendable, ExpressibleByString
         a.bytes.withUnsafeBufferPointer { x in
             b.bytes.withUnsafeBufferPointer { y in
                 let common = commonPrefixLength(x, y)
-                if common == x.count || common == y.count { return x.count < y.count }
+                if common == x.count || common == y.count {
+                    return x.count < y.count
+                }
                 return x[common] < y[common]
             }
         }
     }
 
-    func hash(into hasher: inout Hasher) { bytes.withUnsafeBytes { hasher.combine(bytes: $0) } }
+    func hash(into hasher: inout Hasher) {
+        bytes.withUnsafeBytes { hasher.combine(bytes: $0) }
+    }
 
-    func write(to writer: inout BinaryWriter) { writer.bytes(bytes) }
+    func write(to writer: inout BinaryWriter) {
+        writer.bytes(bytes)
+    }
 
-    init(from reader: inout BinaryReader) throws(FormatError) { self.init(try reader.bytes()) }
+    init(from reader: inout BinaryReader) throws(FormatError) {
+        self.init(try reader.bytes())
+    }
 }

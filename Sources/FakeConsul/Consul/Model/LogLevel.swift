@@ -16,5 +16,7 @@ enum LogLevel: Int, Comparable, Sendable, CaseIterable {
         }
     }
 
-    static func < (a: LogLevel, b: LogLevel) -> Bool { a.rawValue < b.rawValue }
+    static func < (a: LogLevel, b: LogLevel) -> Bool {
+        a.rawValue < b.rawValue
+    }
 }

@@ -14,37 +14,63 @@ enum Metadata {
 
     /// Returns Consul's error for a service's metadata, or nil.
     static func refusal(ofService meta: StringMap?, kind: ServiceKind) -> String? {
-        refusal(of: meta, allowsReserved: false, allowedKeys: kind == .meshGateway ? ["consul-wan-federation"] : [])
+        refusal(
+            of: meta,
+            allowsReserved: false,
+            allowedKeys: kind == .meshGateway ? ["consul-wan-federation"] : []
+        )
     }
 
-    private static func refusal(of meta: StringMap?, allowsReserved: Bool, allowedKeys: [String]) -> String? {
+    private static func refusal(
+        of meta: StringMap?,
+        allowsReserved: Bool,
+        allowedKeys: [String]
+    ) -> String? {
         guard let meta else { return nil }
-        if meta.count > maxPairs { return "Node metadata cannot contain more than \(maxPairs) key/value pairs" }
+
+        if meta.count > maxPairs {
+            return "Node metadata cannot contain more than \(maxPairs) key/value pairs"
+        }
+
         for (key, value) in meta.pairs {
             let isAllowed = allowsReserved || allowedKeys.contains(key)
             if let refusal = refusal(of: key, value, allowsReserved: isAllowed) {
                 return "Couldn't load metadata pair ('\(key)', '\(value)'): \(refusal)"
             }
         }
+
         return nil
     }
 
     private static func refusal(of key: String, _ value: String, allowsReserved: Bool) -> String? {
-        if key.isEmpty { return "Key cannot be blank" }
-        if !key.utf8.allSatisfy(\.isNameByte) { return "Key contains invalid characters" }
-        if key.utf8.count > maxKeyLength { return "Key is too long (limit: \(maxKeyLength) characters)" }
+        if key.isEmpty {
+            return "Key cannot be blank"
+        }
+        if !key.utf8.allSatisfy(\.isNameByte) {
+            return "Key contains invalid characters"
+        }
+        if key.utf8.count > maxKeyLength {
+            return "Key is too long (limit: \(maxKeyLength) characters)"
+        }
         if key.utf8.starts(with: reservedPrefix.utf8), !allowsReserved {
             return "Key prefix '\(reservedPrefix)' is reserved for internal use"
         }
-        if value.utf8.count > maxValueLength { return "Value is too long (limit: \(maxValueLength) characters)" }
+        if value.utf8.count > maxValueLength {
+            return "Value is too long (limit: \(maxValueLength) characters)"
+        }
+
         return nil
     }
 
     /// Returns Consul's errors for the metadata of a configuration entry or intention (`validateConfigEntryMeta`).
     static func refusals(ofEntry meta: StringMap?) -> [String] {
         guard let meta else { return [] }
+
         var refusals: [String] = []
-        if meta.count > maxPairs { refusals.append("Meta exceeds maximum element count \(maxPairs)") }
+        if meta.count > maxPairs {
+            refusals.append("Meta exceeds maximum element count \(maxPairs)")
+        }
+
         for (key, value) in meta.pairs {
             let quoted = GoQuote.quote(key)
             if key.utf8.count > maxKeyLength {
@@ -54,11 +80,14 @@ enum Metadata {
                 refusals.append("Meta value for key \(quoted) exceeds maximum length \(maxValueLength)")
             }
         }
+
         return refusals
     }
 }
 
 extension UInt8 {
     /// True for letters, digits, `-` and `_`.
-    var isNameByte: Bool { isASCIILetter || isASCIIDigit || self == UInt8(ascii: "-") || self == UInt8(ascii: "_") }
+    var isNameByte: Bool {
+        isASCIILetter || isASCIIDigit || self == UInt8(ascii: "-") || self == UInt8(ascii: "_")
+    }
 }

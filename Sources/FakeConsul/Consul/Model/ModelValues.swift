@@ -6,12 +6,19 @@ extension SortedMap: GoValue where Value: GoElement {
     static var filterKind: FilterKind? { Value.filterKind.map { .map($0) } }
     var isOmitted: Bool { isEmpty }
     var filterValue: FilterValue? { .lookup(count: count) { self[$0]?.filterValue } }
+
     func structureHash(_ release: ConsulRelease) -> StructureHash {
         .map(pairs.map { (key: .string($0.key), value: $0.value.structureHash(release)) })
     }
 
-    static func read(_ name: String, or alias: String?, type: String?, from object: inout JSONObjectReader) -> Self? {
-        object.entries(name, type ?? "map[string]" + Value.typeName) { Value.decode($1, of: name, at: $2, in: &$0) }
+    static func read(
+        _ name: String,
+        or alias: String?,
+        type: String?,
+        from object: inout JSONObjectReader
+    ) -> Self? {
+        object
+            .entries(name, type ?? "map[string]" + Value.typeName) { Value.decode($1, of: name, at: $2, in: &$0) }
             .map(SortedMap.init)
     }
 }
@@ -21,16 +28,31 @@ extension JSONValue: GoValue {
     static var zeroValue: JSONValue { .null }
     static var goType: GoType { .any }
     static var filterKind: FilterKind? { nil }
-    var isOmitted: Bool { if case .object(let members) = self { members.isEmpty } else { false } }
+
+    var isOmitted: Bool {
+        if case .object(let members) = self {
+            members.isEmpty
+        } else {
+            false
+        }
+    }
+
     var filterValue: FilterValue? { nil }
 
-    static func read(_ name: String, or alias: String?, type: String?, from object: inout JSONObjectReader)
-        -> JSONValue?
-    { object.config(name) }
+    static func read(
+        _ name: String,
+        or alias: String?,
+        type: String?,
+        from object: inout JSONObjectReader
+    ) -> JSONValue? {
+        object.config(name)
+    }
 }
 
 /// A named text.
-protocol GoName: GoValue, BinaryName { static var typeName: String { get } }
+protocol GoName: GoValue, BinaryName {
+    static var typeName: String { get }
+}
 
 extension GoName {
     static var zeroValue: Self { Self("") }
@@ -38,18 +60,32 @@ extension GoName {
     static var filterKind: FilterKind? { .string }
     var isOmitted: Bool { name.isEmpty }
     var filterValue: FilterValue? { .string(name) }
-    func structureHash(_ release: ConsulRelease) -> StructureHash { .string(name) }
 
-    func write(to json: inout JSONWriter) { json.string(name) }
+    func structureHash(_ release: ConsulRelease) -> StructureHash {
+        .string(name)
+    }
 
-    static func read(_ name: String, or alias: String?, type: String?, from object: inout JSONObjectReader) -> Self? {
+    func write(to json: inout JSONWriter) {
+        json.string(name)
+    }
+
+    static func read(
+        _ name: String,
+        or alias: String?,
+        type: String?,
+        from object: inout JSONObjectReader
+    ) -> Self? {
         Self(object.string(name, or: alias, type: type ?? typeName))
     }
 }
 
-extension ServiceKind: GoName { static var typeName: String { "structs.ServiceKind" } }
+extension ServiceKind: GoName {
+    static var typeName: String { "structs.ServiceKind" }
+}
 
-extension HealthStatus: GoName { static var typeName: String { "string" } }
+extension HealthStatus: GoName {
+    static var typeName: String { "string" }
+}
 
 /// An enumeration of texts. Unknown ones count as absent.
 protocol GoChoice: GoValue, RawRepresentable<String> {}
@@ -59,11 +95,21 @@ extension GoChoice {
     static var filterKind: FilterKind? { .string }
     var isOmitted: Bool { rawValue.isEmpty }
     var filterValue: FilterValue? { .string(rawValue) }
-    func structureHash(_ release: ConsulRelease) -> StructureHash { .string(rawValue) }
 
-    func write(to json: inout JSONWriter) { json.string(rawValue) }
+    func structureHash(_ release: ConsulRelease) -> StructureHash {
+        .string(rawValue)
+    }
 
-    static func read(_ name: String, or alias: String?, type: String?, from object: inout JSONObjectReader) -> Self? {
+    func write(to json: inout JSONWriter) {
+        json.string(rawValue)
+    }
+
+    static func read(
+        _ name: String,
+        or alias: String?,
+        type: String?,
+        from object: inout JSONObjectReader
+    ) -> Self? {
         Self(rawValue: object.string(name, or: alias, type: type ?? "string"))
     }
 }
@@ -87,17 +133,25 @@ extension JSONValue {
 
 extension JSONObjectReader {
     /// Reads an opaque object (`map[string]interface{}`); nil if absent or null.
-    mutating func config(_ name: String) -> JSONValue? { interfaceMap(name).map(JSONValue.canonicalObject) }
+    mutating func config(_ name: String) -> JSONValue? {
+        interfaceMap(name).map(JSONValue.canonicalObject)
+    }
 
     /// Reads a `map[string]string`; nil if absent or null.
-    mutating func sortedStringMap(_ name: String) -> StringMap? { stringMap(name).map(StringMap.init) }
+    mutating func sortedStringMap(_ name: String) -> StringMap? {
+        stringMap(name).map(StringMap.init)
+    }
 }
 
 /// Stored as text.
 extension JSONValue: BinaryCodable {
-    func write(to writer: inout BinaryWriter) { writer.value(orderedJSON) }
+    func write(to writer: inout BinaryWriter) {
+        writer.value(orderedJSON)
+    }
 
-    init(from reader: inout BinaryReader) throws(FormatError) { try self.init(parsing: reader.bytes()) }
+    init(from reader: inout BinaryReader) throws(FormatError) {
+        try self.init(parsing: reader.bytes())
+    }
 }
 
 extension SortedMap: BinaryCodable where Value: BinaryCodable {
@@ -110,14 +164,21 @@ extension SortedMap: BinaryCodable where Value: BinaryCodable {
 
     init(from reader: inout BinaryReader) throws(FormatError) {
         self.init(
-            try reader.array { (reader) throws(FormatError) in (key: try reader.value(), value: try reader.value()) })
+            try reader.array { (reader) throws(FormatError) in
+                (key: try reader.value(), value: try reader.value())
+            }
+        )
     }
 }
 
 extension Set: BinaryCodable where Element: BinaryCodable & Comparable {
-    func write(to writer: inout BinaryWriter) { writer.value(sorted()) }
+    func write(to writer: inout BinaryWriter) {
+        writer.value(sorted())
+    }
 
-    init(from reader: inout BinaryReader) throws(FormatError) { self.init(try reader.value([Element].self)) }
+    init(from reader: inout BinaryReader) throws(FormatError) {
+        self.init(try reader.value([Element].self))
+    }
 }
 
 /// A type that wraps an arbitrary string.
@@ -127,7 +188,11 @@ protocol BinaryName: BinaryCodable {
 }
 
 extension BinaryName {
-    func write(to writer: inout BinaryWriter) { name.write(to: &writer) }
+    func write(to writer: inout BinaryWriter) {
+        name.write(to: &writer)
+    }
 
-    init(from reader: inout BinaryReader) throws(FormatError) { self.init(try String(from: &reader)) }
+    init(from reader: inout BinaryReader) throws(FormatError) {
+        self.init(try String(from: &reader))
+    }
 }

@@ -66,7 +66,11 @@ struct RaftIndexes: Hashable, Sendable {
     var modify: UInt64 = 0
 }
 
-extension RaftIndexes: BinaryRecord { mutating func fields(_ io: inout some BinaryFields) { io(&create, &modify) } }
+extension RaftIndexes: BinaryRecord {
+    mutating func fields(_ io: inout some BinaryFields) {
+        io(&create, &modify)
+    }
+}
 
 extension JSONWriter {
     mutating func indexes(_ indexes: RaftIndexes) {

@@ -8,14 +8,25 @@ extension NodeService {
         if release.has(.zoneNeedsRegion), let locality, locality.region.isEmpty, !locality.zone.isEmpty {
             refusals.append("zone cannot be set without region")
         }
+
         if kind == .connectProxy {
-            if hasNamedPorts { refusals.append("Ports cannot be set for a \(kind.name)") }
-            if port == 0 && socketPath.isEmpty { refusals.append("Port or SocketPath must be set for a \(kind.name)") }
+            if hasNamedPorts {
+                refusals.append("Ports cannot be set for a \(kind.name)")
+            }
+            if port == 0 && socketPath.isEmpty {
+                refusals.append("Port or SocketPath must be set for a \(kind.name)")
+            }
         }
+
         refusals += refusalsForAgent(release)
         let mayHaveBoth = kind == .connectProxy && release.has(.meshPorts)
-        if hasNamedPorts && port != 0 && !mayHaveBoth { refusals.append("Cannot set both Port and Ports") }
-        if let refusal = ports?.refusal { refusals.append(refusal) }
+        if hasNamedPorts && port != 0 && !mayHaveBoth {
+            refusals.append("Cannot set both Port and Ports")
+        }
+        if let refusal = ports?.refusal {
+            refusals.append(refusal)
+        }
+
         return refusals
     }
 
@@ -23,12 +34,18 @@ extension NodeService {
     /// no error here (`ValidateForAgent`).
     func refusalsForAgent(_ release: ConsulRelease) -> [String] {
         var refusals: [String] = []
-        if kind == .connectProxy { refusals += proxyRefusals(release) }
-        if kind.isGateway { refusals += gatewayRefusals() }
+        if kind == .connectProxy {
+            refusals += proxyRefusals(release)
+        }
+        if kind.isGateway {
+            refusals += gatewayRefusals()
+        }
+
         refusals += sidecarRefusals()
         if connect.native && port == 0 && socketPath.isEmpty {
             refusals.append("Port or SocketPath must be set for a Connect native service.")
         }
+
         return refusals
     }
 
@@ -39,7 +56,13 @@ extension NodeService {
         if hasNamedPorts && isInMesh || isProxy && !proxy.localServicePorts.isEmpty {
             return "named service ports in the service mesh require Consul Enterprise"
         }
-        guard isProxy, proxy.upstreams.contains(where: { !$0.destinationPort.isEmpty }) else { return nil }
+
+        guard isProxy,
+            proxy.upstreams.contains(where: { !$0.destinationPort.isEmpty })
+        else {
+            return nil
+        }
+
         return "destination port routing requires Consul Enterprise"
     }
 
@@ -51,8 +74,13 @@ extension NodeService {
         if proxy.destinationServiceName == "*" {
             refusals.append("Proxy.DestinationServiceName must not be a wildcard for Connect proxy services")
         }
-        if connect.native { refusals.append("A Proxy cannot also be Connect Native, only typical services") }
-        if let refusal = proxy.config?.metricsSocketRefusal { refusals.append("Proxy." + refusal) }
+        if connect.native {
+            refusals.append("A Proxy cannot also be Connect Native, only typical services")
+        }
+        if let refusal = proxy.config?.metricsSocketRefusal {
+            refusals.append("Proxy." + refusal)
+        }
+
         return refusals + upstreamRefusals(release) + proxy.expose.refusals()
     }
 
@@ -71,45 +99,60 @@ extension NodeService {
                 if addresses.contains(upstream.bindAddress), !upstream.centrallyConfigured {
                     refusals.append(
                         "upstreams cannot contain duplicates by local bind address and port or unix path; "
-                            + "\(GoQuote.quote(upstream.bindAddress)) is specified twice")
+                            + "\(GoQuote.quote(upstream.bindAddress)) is specified twice"
+                    )
                 } else {
                     addresses.append(upstream.bindAddress)
                 }
             }
         }
+
         return refusals
     }
 
     private func gatewayRefusals() -> [String] {
         var refusals: [String] = []
-        if hasNamedPorts { refusals.append("Ports cannot be set for a \(kind.name)") }
+        if hasNamedPorts {
+            refusals.append("Ports cannot be set for a \(kind.name)")
+        }
         if port == 0 && kind != .ingressGateway && kind != .apiGateway {
             refusals.append("Port must be non-zero for a \(kind.name)")
         }
-        if connect.sidecarService != nil { refusals.append("A \(kind.name) cannot have a sidecar service defined") }
+        if connect.sidecarService != nil {
+            refusals.append("A \(kind.name) cannot have a sidecar service defined")
+        }
+
         let settings = [
             ("DestinationServiceName", proxy.destinationServiceName.isEmpty),
             ("DestinationServiceID", proxy.destinationServiceID.isEmpty),
             ("LocalServiceAddress", proxy.localServiceAddress.isEmpty),
             ("LocalServicePort", proxy.localServicePort == 0),
-            ("LocalServiceSocketPath", proxy.localServiceSocketPath.isEmpty), ("Upstreams", proxy.upstreams.isEmpty),
+            ("LocalServiceSocketPath", proxy.localServiceSocketPath.isEmpty),
+            ("Upstreams", proxy.upstreams.isEmpty),
         ]
+
         for (name, isUnset) in settings where !isUnset {
             refusals.append("The Proxy.\(name) configuration is invalid for a \(kind.name)")
         }
+
         return refusals
     }
 
     private func sidecarRefusals() -> [String] {
         guard let sidecar = connect.sidecarService else { return [] }
+
         var refusals: [String] = []
         if case .string(let id)? = sidecar.goMember("ID"), !id.isEmpty {
             refusals.append("A SidecarService cannot specify an ID as this is managed by the agent")
         }
+
         let nested = sidecar.goMember("Connect")
-        if let inner = nested?.goMember("SidecarService") ?? nested?.goMember("sidecar_service"), !inner.isNull {
+        if let inner = nested?.goMember("SidecarService") ?? nested?.goMember("sidecar_service"),
+            !inner.isNull
+        {
             refusals.append("A SidecarService cannot have a nested SidecarService")
         }
+
         return refusals
     }
 }
@@ -120,31 +163,49 @@ extension [ServicePort] {
         var names: Set<[UInt8]> = []
         var hasDefault = isEmpty
         for port in self {
-            if port.name.allSatisfy(\.isWhitespace) { return "Ports.Name cannot be empty" }
-            if port.port <= 0 { return "Ports.Port must be greater than zero" }
+            if port.name.allSatisfy(\.isWhitespace) {
+                return "Ports.Name cannot be empty"
+            }
+            if port.port <= 0 {
+                return "Ports.Port must be greater than zero"
+            }
             if !names.insert([UInt8](port.name.utf8)).inserted {
                 return "Ports.Name \(GoQuote.quote(port.name)) has to be unique"
             }
-            if port.isDefault && hasDefault { return "Only one port can be marked as default" }
+            if port.isDefault && hasDefault {
+                return "Only one port can be marked as default"
+            }
+
             hasDefault = hasDefault || port.isDefault
         }
+
         return hasDefault ? nil : "One of the Ports must be marked as Default"
     }
 }
 
 extension JSONValue {
     /// Returns the last member that Go would store in a field of that name.
-    fileprivate func goMember(_ name: String) -> JSONValue? { members.last { $0.name.matchesGoField(name) }?.value }
+    fileprivate func goMember(_ name: String) -> JSONValue? {
+        members.last { $0.name.matchesGoField(name) }?.value
+    }
 }
 
 extension Upstream {
     /// The upstream's unique key in its proxy, as Consul prints it.
     fileprivate func key(_ release: ConsulRelease) -> String {
         var parts = [
-            ("type", destinationType), ("name", destinationName), ("partition", destinationPartition),
-            ("namespace", destinationNamespace), ("peer", destinationPeer), ("datacenter", datacenter),
+            ("type", destinationType),
+            ("name", destinationName),
+            ("partition", destinationPartition),
+            ("namespace", destinationNamespace),
+            ("peer", destinationPeer),
+            ("datacenter", datacenter),
         ]
-        if release.has(.meshPorts) { parts.insert(("port", destinationPort), at: 2) }
+
+        if release.has(.meshPorts) {
+            parts.insert(("port", destinationPort), at: 2)
+        }
+
         return "[" + parts.map { "\($0.0)=\(GoQuote.quote($0.1))" }.joined(separator: ", ") + "]"
     }
 
@@ -157,14 +218,20 @@ extension Upstream {
         } else if !inDefaultPartition {
             return "upstreams must target peers in the same partition as the service"
         }
+
         if !["", "service", "prepared_query"].contains(destinationType) {
             return "unknown upstream destination type: \(GoQuote.quote(destinationType))"
         }
-        if destinationName.isEmpty { return "upstream destination name cannot be empty" }
-        if destinationName == "*" && !centrallyConfigured { return "upstream destination name cannot be a wildcard" }
+        if destinationName.isEmpty {
+            return "upstream destination name cannot be empty"
+        }
+        if destinationName == "*" && !centrallyConfigured {
+            return "upstream destination name cannot be a wildcard"
+        }
         if !destinationPeer.isEmpty && !datacenter.isEmpty {
             return "upstream cannot specify both destination peer and datacenter"
         }
+
         return centrallyConfigured ? nil : listenerRefusal
     }
 
@@ -175,6 +242,7 @@ extension Upstream {
         if localBindPort != 0 && !localBindSocketPath.isEmpty {
             return "only one of upstream local bind port or local socket path can be defined and nonzero"
         }
+
         return nil
     }
 }
@@ -184,19 +252,24 @@ extension ExposeConfig {
         var refusals: [String] = []
         var listeners: [Int] = []
         for path in paths {
-            if path.path.isEmpty { refusals.append("expose.paths: empty path exposed") }
+            if path.path.isEmpty {
+                refusals.append("expose.paths: empty path exposed")
+            }
             if listeners.contains(path.listenerPort) {
                 refusals.append("expose.paths: duplicate listener ports exposed")
             }
+
             listeners.append(path.listenerPort)
             if !(1...65535).contains(path.listenerPort) {
                 refusals.append("expose.paths: invalid listener port: \(path.listenerPort)")
             }
+
             let name = path.protocol.lowercased()
             if !["", "http", "http2"].contains(name) {
                 refusals.append("protocol '\(name)' not supported for path: \(path.path), must be in: [http http2]")
             }
         }
+
         return refusals
     }
 }

@@ -49,14 +49,18 @@ struct NodeService: PlainGoStruct, Sendable {
     var defaultPort: Int { ports?.first(where: \.isDefault)?.port ?? port }
 
     /// The named ports as Consul compares them: their order and the default don't matter.
-    private var portNumbers: SortedMap<Int> { SortedMap((ports ?? []).map { (key: $0.name, value: $0.port) }) }
+    private var portNumbers: SortedMap<Int> {
+        SortedMap((ports ?? []).map { (key: $0.name, value: $0.port) })
+    }
 
     var isSidecarProxy: Bool {
         kind == .connectProxy && !(proxy.destinationServiceID.isEmpty && proxy.destinationServiceName.isEmpty)
     }
 
     /// The service that this instance serves in the mesh: its own if it is Connect-native, or the one behind the proxy.
-    var connectName: String? { kind == .connectProxy ? proxy.destinationServiceName : connect.native ? name : nil }
+    var connectName: String? {
+        kind == .connectProxy ? proxy.destinationServiceName : connect.native ? name : nil
+    }
 
     static let shape = JSONStruct.plain("structs.NodeService")
     static let goType = fieldTypes
@@ -70,7 +74,11 @@ struct NodeService: PlainGoStruct, Sendable {
         field("TaggedAddresses", &taggedAddresses, .omitEmpty)
         field("Meta", &meta)
         field("Port", &port, .omitEmpty)
-        if field.has(.namedPorts) { field("Ports", &ports, [.omitEmpty, .unfiltered], type: "structs.ServicePorts") }
+
+        if field.has(.namedPorts) {
+            field("Ports", &ports, [.omitEmpty, .unfiltered], type: "structs.ServicePorts")
+        }
+
         field("SocketPath", &socketPath, .omitEmpty)
         field("Weights", &weights)
         field("EnableTagOverride", &enableTagOverride)
@@ -127,9 +135,16 @@ struct Weights: PlainGoStruct, Equatable, Sendable {
 
     /// Consul's error for invalid weights, or nil.
     var refusal: String? {
-        if passing < 1 { return "Passing must be greater than 0" }
-        if warning < 0 { return "Warning must be greater or equal than 0" }
-        if passing > 65535 || warning > 65535 { return "DNS Weight must be between 0 and 65535" }
+        if passing < 1 {
+            return "Passing must be greater than 0"
+        }
+        if warning < 0 {
+            return "Warning must be greater or equal than 0"
+        }
+        if passing > 65535 || warning > 65535 {
+            return "DNS Weight must be between 0 and 65535"
+        }
+
         return nil
     }
 
@@ -151,8 +166,10 @@ struct ServiceConnect: Equatable, Sendable {
 
 extension ServiceConnect: PlainGoStruct {
     static let shape = JSONStruct.aliased(
-        "structs.ServiceConnect", adding: ["SidecarServiceSnake *structs.ServiceDefinition=sidecar_service"],
-        unknownFields: .ignored)
+        "structs.ServiceConnect",
+        adding: ["SidecarServiceSnake *structs.ServiceDefinition=sidecar_service"],
+        unknownFields: .ignored
+    )
 
     mutating func members(_ field: inout some FieldVisitor) {
         field("Native", &native, .omitEmpty)
@@ -163,14 +180,19 @@ extension ServiceConnect: PlainGoStruct {
         native = object.bool("Native")
         sidecarService = object.interface("SidecarService")?.canonical
         let snake = object.interface("sidecar_service")
-        if sidecarService == nil { sidecarService = snake?.canonical }
+        if sidecarService == nil {
+            sidecarService = snake?.canonical
+        }
     }
 }
 
 /// The kind of a service. Not an enum, because the catalog accepts any text.
 struct ServiceKind: Hashable, Sendable {
     let name: String
-    init(_ name: String) { self.name = name }
+
+    init(_ name: String) {
+        self.name = name
+    }
 
     /// An ordinary service. Its kind is an empty string.
     static let typical = ServiceKind("")

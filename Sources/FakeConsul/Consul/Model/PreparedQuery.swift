@@ -68,7 +68,9 @@ struct PreparedQuery: GoStruct, Equatable, Sendable {
 
         static let shape = JSONStruct.plain("structs.QueryDNSOptions")
 
-        mutating func members(_ field: inout some FieldVisitor) { field("TTL", &ttl) }
+        mutating func members(_ field: inout some FieldVisitor) {
+            field("TTL", &ttl)
+        }
     }
 }
 
@@ -143,12 +145,13 @@ struct ServiceQuery: GoStruct, Equatable, Sendable {
 
     /// Replaces every string of the query with the closure's result, in the order of Consul's fields. The closure also
     /// gets Consul's name for the string's place (`consul agent/consul/prepared_query/walk.go`).
-    mutating func mapTexts<Failure: Error>(_ change: (_ place: String, _ text: String) throws(Failure) -> String)
-        throws(Failure)
-    {
+    mutating func mapTexts<Failure: Error>(
+        _ change: (_ place: String, _ text: String) throws(Failure) -> String
+    ) throws(Failure) {
         service = try change(".Service", service)
         samenessGroup = try change(".SamenessGroup", samenessGroup)
         failover.datacenters = try Self.map(failover.datacenters, ".Failover.Datacenters", change)
+
         if var targets = failover.targets {
             for index in targets.indices {
                 let place = ".Failover.Targets[\(index)]"
@@ -157,6 +160,7 @@ struct ServiceQuery: GoStruct, Equatable, Sendable {
             }
             failover.targets = targets
         }
+
         ignoredCheckIDs = try Self.map(ignoredCheckIDs, ".IgnoreCheckIDs", change)
         near = try change(".Near", near)
         tags = try Self.map(tags, ".Tags", change)
@@ -166,18 +170,26 @@ struct ServiceQuery: GoStruct, Equatable, Sendable {
     }
 
     private static func map<Failure: Error>(
-        _ texts: [String]?, _ place: String, _ change: (String, String) throws(Failure) -> String
+        _ texts: [String]?,
+        _ place: String,
+        _ change: (String, String) throws(Failure) -> String
     ) throws(Failure) -> [String]? {
         guard var texts else { return nil }
-        for index in texts.indices { texts[index] = try change("\(place)[\(index)]", texts[index]) }
+        for index in texts.indices {
+            texts[index] = try change("\(place)[\(index)]", texts[index])
+        }
         return texts
     }
 
     private static func map<Failure: Error>(
-        _ texts: StringMap?, _ place: String, _ change: (String, String) throws(Failure) -> String
+        _ texts: StringMap?,
+        _ place: String,
+        _ change: (String, String) throws(Failure) -> String
     ) throws(Failure) -> StringMap? {
         guard var texts else { return nil }
-        for (key, text) in texts.pairs { texts[key] = try change("\(place)[\(key)]", text) }
+        for (key, text) in texts.pairs {
+            texts[key] = try change("\(place)[\(key)]", text)
+        }
         return texts
     }
 }

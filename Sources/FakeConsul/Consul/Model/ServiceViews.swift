@@ -24,7 +24,11 @@ struct ServiceNode: Filterable, JSONWritable, Sendable {
             json.member("ServiceWeights", service.weights ?? Weights())
             json.member("ServiceMeta", service.meta ?? [:])
             json.member("ServicePort", json.has(.namedPorts) ? service.defaultPort : service.port)
-            if json.has(.namedPorts) { json.member("ServicePorts", service.ports) }
+
+            if json.has(.namedPorts) {
+                json.member("ServicePorts", service.ports)
+            }
+
             json.member("ServiceSocketPath", service.socketPath)
             json.member("ServiceEnableTagOverride", service.enableTagOverride)
             json.member("ServiceProxy", service.proxy)
@@ -46,6 +50,7 @@ struct ServiceNode: Filterable, JSONWritable, Sendable {
         case "ServiceWeights": return .record(service.weights ?? Weights())
         default: break
         }
+
         guard let (isOfNode, name) = Self.source(of: name) else { return nil }
         return isOfNode ? node.filterValue(name) : service.filterValue(name)
     }
@@ -81,7 +86,10 @@ struct CheckServiceNode: PlainGoStruct, Sendable {
     func write(to json: inout JSONWriter) {
         var service = service
         // The results of prepared queries don't show the default port, and their missing checks are null.
-        if !json.showsNil, json.has(.namedPorts) { service.port = service.defaultPort }
+        if !json.showsNil, json.has(.namedPorts) {
+            service.port = service.defaultPort
+        }
+
         json.object { json in
             json.member("Node", node)
             json.key("Service")
@@ -121,10 +129,16 @@ struct AgentServiceView: Filterable, JSONWritable, Sendable {
     /// The hash of `api.AgentService` with an empty `ContentHash`. Datacenter and locality are not included.
     private func structureHash(_ release: ConsulRelease) -> StructureHash {
         var shown = service
-        (shown.weights, shown.peerName, shown.indexes) = (shownWeights, "", RaftIndexes())
+        shown.weights = shownWeights
+        shown.peerName = ""
+        shown.indexes = RaftIndexes()
+
         // An agent doesn't show these fields of a proxy.
         shown.proxy.envoyExtensions = []
-        for index in shown.proxy.upstreams.indices { shown.proxy.upstreams[index].centrallyConfigured = false }
+        for index in shown.proxy.upstreams.indices {
+            shown.proxy.upstreams[index].centrallyConfigured = false
+        }
+
         var fields = shown.hashedFields(release, except: "Locality", "Proxy", "Connect")
         fields.append(("ContentHash", .string("")))
         fields.append(("Proxy", service.kind.isProxy ? shown.proxy.structureHash(release) : .none))
@@ -133,7 +147,9 @@ struct AgentServiceView: Filterable, JSONWritable, Sendable {
     }
 
     private static let native = StructureHash.structure(
-        "AgentServiceConnect", [("Native", .bool(true)), ("SidecarService", .none)])
+        "AgentServiceConnect",
+        [("Native", .bool(true)), ("SidecarService", .none)]
+    )
 
     func write(to json: inout JSONWriter) {
         json.object { json in
@@ -150,8 +166,14 @@ struct AgentServiceView: Filterable, JSONWritable, Sendable {
             json.member("Weights", shownWeights)
             json.member("EnableTagOverride", service.enableTagOverride)
             json.member("ContentHash", unlessEmpty: contentHash)
-            if service.kind.isProxy { json.member("Proxy", unlessNil: AgentProxyView(proxy: service.proxy)) }
-            if service.connect.native { json.member("Connect", unlessNil: service.connect) }
+
+            if service.kind.isProxy {
+                json.member("Proxy", unlessNil: AgentProxyView(proxy: service.proxy))
+            }
+            if service.connect.native {
+                json.member("Connect", unlessNil: service.connect)
+            }
+
             json.member("Datacenter", unlessEmpty: datacenter)
             if let locality = service.locality {
                 json.object("Locality") { json in

@@ -43,7 +43,13 @@ struct Session: GoStruct, Hashable, Sendable {
 
     /// The parsed TTL; nil if the session has none.
     var ttlDuration: Duration? {
-        guard !ttl.isEmpty, let duration = try? GoDuration.parse(ttl), duration > .zero else { return nil }
+        guard !ttl.isEmpty,
+            let duration = try? GoDuration.parse(ttl),
+            duration > .zero
+        else {
+            return nil
+        }
+
         return duration
     }
 

@@ -4,7 +4,9 @@
 struct ProbeID: Hashable, Sendable {
     let number: UInt64
 
-    init(_ number: UInt64) { self.number = number }
+    init(_ number: UInt64) {
+        self.number = number
+    }
 }
 
 /// A health probe, which the shell runs outside the simulation (`consul agent/checks`).
@@ -68,7 +70,9 @@ struct ProbeResult: Hashable, Sendable {
 }
 
 /// Identifies one run of a command of `consul exec`.
-struct CommandID: Hashable, Sendable { let number: UInt64 }
+struct CommandID: Hashable, Sendable {
+    let number: UInt64
+}
 
 /// A command that `consul exec` sends to an agent.
 enum RemoteCommand: Equatable, Sendable {
@@ -113,7 +117,11 @@ struct RelayRequest: Sendable {
         for field in headers.fields.sorted(by: { $0.name.name.precedesInBytes($1.name.name) }) {
             lines.append("\(field.name.name): \(field.value)")
         }
-        if !body.isEmpty { lines.append("Content-Length: \(body.count)") }
+
+        if !body.isEmpty {
+            lines.append("Content-Length: \(body.count)")
+        }
+
         lines.append("Connection: close")
         return Array((lines.joined(separator: "\r\n") + "\r\n\r\n").utf8) + body
     }

@@ -14,12 +14,17 @@ struct SortedMap<Value: Sendable>: Sendable {
     /// If a key occurs several times, the last pair wins.
     init(_ elements: [(key: String, value: Value)]) {
         let sorted = elements.enumerated().sorted { a, b in
-            if a.element.key.precedesInBytes(b.element.key) { return true }
+            if a.element.key.precedesInBytes(b.element.key) {
+                return true
+            }
             return a.offset < b.offset && !b.element.key.precedesInBytes(a.element.key)
         }
+
         pairs.reserveCapacity(sorted.count)
         for (_, pair) in sorted {
-            if let last = pairs.last, last.key.utf8.elementsEqual(pair.key.utf8) { pairs.removeLast() }
+            if let last = pairs.last, last.key.utf8.elementsEqual(pair.key.utf8) {
+                pairs.removeLast()
+            }
             pairs.append(pair)
         }
     }
@@ -54,8 +59,13 @@ struct SortedMap<Value: Sendable>: Sendable {
         var high = pairs.count
         while low < high {
             let middle = (low + high) / 2
-            if pairs[middle].key.precedesInBytes(key) { low = middle + 1 } else { high = middle }
+            if pairs[middle].key.precedesInBytes(key) {
+                low = middle + 1
+            } else {
+                high = middle
+            }
         }
+
         return low
     }
 }
@@ -64,7 +74,11 @@ struct SortedMap<Value: Sendable>: Sendable {
 typealias StringMap = SortedMap<String>
 
 extension SortedMap: ExpressibleByDictionaryLiteral {
-    init(dictionaryLiteral elements: (String, Value)...) { for (key, value) in elements { self[key] = value } }
+    init(dictionaryLiteral elements: (String, Value)...) {
+        for (key, value) in elements {
+            self[key] = value
+        }
+    }
 }
 
 extension SortedMap: Equatable where Value: Equatable {
@@ -92,7 +106,9 @@ extension SortedMap: JSONConvertible where Value: JSONConvertible {
 extension StringMap {
     /// Returns whether the map contains every pair of the filter (`?node-meta`).
     func satisfies(_ filter: [(key: String, value: String)]) -> Bool {
-        filter.allSatisfy { self[$0.key].map { [value = $0.value] in $0.utf8.elementsEqual(value.utf8) } ?? false }
+        filter.allSatisfy {
+            self[$0.key].map { [value = $0.value] in $0.utf8.elementsEqual(value.utf8) } ?? false
+        }
     }
 }
 
@@ -100,21 +116,33 @@ extension JSONWriter {
     // MARK: Members that Consul omits if they are empty (`omitempty`)
 
     mutating func member(_ name: StaticString, unlessZero value: some BinaryInteger & JSONWritable) {
-        if value != 0 { member(name, value) }
+        if value != 0 {
+            member(name, value)
+        }
     }
 
-    mutating func member(_ name: StaticString, ifTrue value: Bool) { if value { member(name, true) } }
+    mutating func member(_ name: StaticString, ifTrue value: Bool) {
+        if value {
+            member(name, true)
+        }
+    }
 
     mutating func member(_ name: StaticString, unlessNil value: (some JSONWritable)?) {
-        if let value { member(name, value) }
+        if let value {
+            member(name, value)
+        }
     }
 
     mutating func member(_ name: StaticString, unlessEmpty values: (some Collection & JSONWritable)?) {
-        if let values, !values.isEmpty { member(name, values) }
+        if let values, !values.isEmpty {
+            member(name, values)
+        }
     }
 
     mutating func member(_ name: StaticString, unlessEmpty map: SortedMap<some JSONWritable>?) {
-        if let map, !map.isEmpty { member(name, map) }
+        if let map, !map.isEmpty {
+            member(name, map)
+        }
     }
 
 }

@@ -37,12 +37,15 @@ struct ServiceSummary: JSONWritable, Sendable {
             json.member("AssociatedServiceCount", unlessZero: associatedServiceCount)
             json.member("Addresses", unlessEmpty: addresses)
         }
+
         json.member("TransparentProxy", isTransparent)
         json.member("ConnectNative", isConnectNative)
         json.member("PeerName", unlessEmpty: peerName)
     }
 
-    func write(to json: inout JSONWriter) { json.object { writeMembers(to: &$0) } }
+    func write(to json: inout JSONWriter) {
+        json.object { writeMembers(to: &$0) }
+    }
 }
 
 struct ServiceListing: JSONWritable, Sendable {
@@ -124,15 +127,31 @@ struct NodeInfo: Filterable, JSONWritable, Sendable {
             json.member("Address", node.address)
             json.member("TaggedAddresses", node.taggedAddresses)
             json.member("Meta", node.meta)
-            json.array("Services") { json in for service in services { service.writeAsStored(to: &json) } }
-            json.array("Checks") { json in for check in checks { check.writeAsStored(to: &json) } }
+            json.array("Services") { json in
+                for service in services {
+                    service.writeAsStored(to: &json)
+                }
+            }
+
+            json.array("Checks") { json in
+                for check in checks {
+                    check.writeAsStored(to: &json)
+                }
+            }
         }
     }
 
     static let filterSchema = FilterSchema(
-        ("ID", .string), ("Node", .string), ("Partition", .string), ("PeerName", .string), ("Address", .string),
-        ("TaggedAddresses", .stringMap), ("Meta", .stringMap), ("Services", .list(.record(NodeService.filterSchema))),
-        ("Checks", .list(.record(HealthCheck.filterSchema))))
+        ("ID", .string),
+        ("Node", .string),
+        ("Partition", .string),
+        ("PeerName", .string),
+        ("Address", .string),
+        ("TaggedAddresses", .stringMap),
+        ("Meta", .stringMap),
+        ("Services", .list(.record(NodeService.filterSchema))),
+        ("Checks", .list(.record(HealthCheck.filterSchema)))
+    )
 
     func filterValue(_ field: String) -> FilterValue? {
         switch field {

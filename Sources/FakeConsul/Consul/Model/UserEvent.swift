@@ -22,20 +22,34 @@ struct UserEvent: JSONWritable, Equatable, Sendable {
     /// index.
     var index: UInt64 {
         let digits = id.utf8.filter { $0 != UInt8(ascii: "-") }
-        guard digits.count == 32, let high = UInt64(String(decoding: digits[..<16], as: UTF8.self), radix: 16),
+        guard digits.count == 32,
+            let high = UInt64(String(decoding: digits[..<16], as: UTF8.self), radix: 16),
             let low = UInt64(String(decoding: digits[16...], as: UTF8.self), radix: 16)
-        else { return 1 }
+        else {
+            return 1
+        }
+
         return high ^ low
     }
 
     /// Consul's error if it refuses to fire the event, or nil.
     var refusal: String? {
-        if name.isEmpty { return "User event missing name" }
-        if !tagFilter.isEmpty && serviceFilter.isEmpty { return "Cannot provide tag filter without service filter" }
+        if name.isEmpty {
+            return "User event missing name"
+        }
+        if !tagFilter.isEmpty && serviceFilter.isEmpty {
+            return "Cannot provide tag filter without service filter"
+        }
+
         for (filter, what) in [(nodeFilter, "node"), (serviceFilter, "service"), (tagFilter, "tag")]
         where !filter.isEmpty {
-            do { _ = try RegularExpression(filter) } catch { return "Invalid \(what) filter: \(error.message)" }
+            do {
+                _ = try RegularExpression(filter)
+            } catch {
+                return "Invalid \(what) filter: \(error.message)"
+            }
         }
+
         return nil
     }
 
@@ -64,16 +78,24 @@ struct UserEvent: JSONWritable, Equatable, Sendable {
     func sizeRefusal(at time: UInt64) -> String? {
         let limit = Self.sizeLimit
         let name = "consul:event:".utf8.count + name.utf8.count
-        if name + packedSize > limit { return "user event exceeds configured limit of \(limit) bytes before encoding" }
+        if name + packedSize > limit {
+            return "user event exceeds configured limit of \(limit) bytes before encoding"
+        }
         if sentSize(name: name, at: time) > limit {
             return "encoded user event exceeds configured limit of \(limit) bytes after encoding"
         }
+
         return nil
     }
 
     /// The size of the event in MessagePack. Empty filters and an empty payload are left out.
     private var packedSize: Int {
-        let filters = [("nf", nodeFilter), ("sf", serviceFilter), ("tf", tagFilter)].filter { !$0.1.isEmpty }
+        let filters = [
+            ("nf", nodeFilter),
+            ("sf", serviceFilter),
+            ("tf", tagFilter),
+        ].filter { !$0.1.isEmpty }
+
         let texts = [("ID", id), ("n", name)] + filters
         let payload = payload ?? []
         let payloadSize = payload.isEmpty ? 0 : 2 + (payload.count < 256 ? 2 : 3) + payload.count
@@ -88,9 +110,13 @@ struct UserEvent: JSONWritable, Equatable, Sendable {
         var message = MessagePackWriter()
         message.value(
             .record([
-                "LTime": .uint(time), "Name": .bytes([UInt8](repeating: 0, count: name)),
-                "Payload": .bytes([UInt8](repeating: 0, count: packedSize)), "CC": .bool(false),
-            ]))
+                "LTime": .uint(time),
+                "Name": .bytes([UInt8](repeating: 0, count: name)),
+                "Payload": .bytes([UInt8](repeating: 0, count: packedSize)),
+                "CC": .bool(false),
+            ])
+        )
+
         return 1 + message.bytes.count
     }
 }
@@ -99,7 +125,11 @@ extension UserEvent {
     /// Returns true if the filters match the agent: its node, one of its services, and one of that service's tags.
     func isFor(node: String, services: [NodeService]) -> Bool {
         guard Self.matches(node, nodeFilter) else { return false }
-        if serviceFilter.isEmpty { return true }
+
+        if serviceFilter.isEmpty {
+            return true
+        }
+
         return services.contains { service in
             guard Self.matches(service.id, serviceFilter) else { return false }
             return tagFilter.isEmpty || (service.tags ?? []).contains { Self.matches($0, tagFilter) }

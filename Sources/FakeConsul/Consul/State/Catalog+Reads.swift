@@ -19,13 +19,20 @@ extension Catalog {
     }
 
     /// Returns all instances, sorted by node and ID.
-    func listServices(meta filter: [(key: String, value: String)] = [], watch: inout WatchSet) -> Instances {
+    func listServices(
+        meta filter: [(key: String, value: String)] = [],
+        watch: inout WatchSet
+    ) -> Instances {
         guard !filter.isEmpty else {
             watch.insert(.table(.services))
             return CatalogResult(index: indexes.services, value: services.map(\.value))
         }
+
         let nodes = listNodes(meta: filter, watch: &watch)
-        for node in nodes.value { watch.insert(.node(node.value.name.lowercased())) }
+        for node in nodes.value {
+            watch.insert(.node(node.value.name.lowercased()))
+        }
+
         let found = nodes.value.flatMap { services(onNode: $0.value.name) }
         return CatalogResult(index: max(indexes.services, nodes.index), value: found)
     }
@@ -35,10 +42,19 @@ extension Catalog {
         watch.insert(.instances(name.lowercased()))
         let all = instances(of: name)
         if all.isEmpty {
-            watch.insert(.records(.services, prefix: servicesByName.watchedPrefix(of: CatalogKey.of(name))))
+            watch.insert(
+                .records(
+                    .services,
+                    prefix: servicesByName.watchedPrefix(of: CatalogKey.of(name))
+                )
+            )
         }
+
         let found = tags.map { tags in all.filter { $0.value.service.hasTags(tags) } } ?? all
-        return CatalogResult(index: index(ofService: name, exists: !all.isEmpty, withChecks: false), value: found)
+        return CatalogResult(
+            index: index(ofService: name, exists: !all.isEmpty, withChecks: false),
+            value: found
+        )
     }
 
     /// Returns the Connect instances of a service. As in Consul, the index is the service's, not that of its proxies.
@@ -54,28 +70,44 @@ extension Catalog {
     /// index at which any service was last removed, so that indexes never go back. If none was ever removed, it is the
     /// index of the tables.
     func index(ofService name: String, exists: Bool, withChecks: Bool) -> UInt64 {
-        if !exists, indexes.serviceExtinction > 0 { return indexes.serviceExtinction }
-        if let index = indexes.service(name) { return index }
+        if !exists, indexes.serviceExtinction > 0 {
+            return indexes.serviceExtinction
+        }
+        if let index = indexes.service(name) {
+            return index
+        }
+
         return max(indexes.services, indexes.nodes, withChecks ? indexes.checks : 0)
     }
 
     /// Returns a node with its services. The node can be given by name, ID or ID prefix.
-    func nodeServices(_ nameOrID: String, watch: inout WatchSet) -> CatalogResult<
-        (node: Stored<Node>, services: [Stored<ServiceRecord>])?
-    > {
-        var (found, isAmbiguous) = (node(named: nameOrID), false)
+    func nodeServices(
+        _ nameOrID: String,
+        watch: inout WatchSet
+    ) -> CatalogResult<(node: Stored<Node>, services: [Stored<ServiceRecord>])?> {
+        var found = node(named: nameOrID)
+        var isAmbiguous = false
         let isID = found == nil && nameOrID.utf8.count >= Self.minIDLength
-        if isID { (found, isAmbiguous) = uniqueNode(idPrefix: nameOrID) }
+        if isID {
+            (found, isAmbiguous) = uniqueNode(idPrefix: nameOrID)
+        }
+
         guard let node = found else {
             watch.insert(.records(.nodes, prefix: nodes.watchedPrefix(of: CatalogKey.of(nameOrID))))
             return CatalogResult(index: isID && !isAmbiguous ? indexes.nodeExtinction : 0, value: nil)
         }
+
         watch.insert(.node(node.value.name.lowercased()))
-        return CatalogResult(index: indexes.node(node.value.name), value: (node, services(onNode: node.value.name)))
+        return CatalogResult(
+            index: indexes.node(node.value.name),
+            value: (node, services(onNode: node.value.name))
+        )
     }
 
     func node(nameOrID text: String) -> Node? {
-        if let found = node(named: text) { return found.value }
+        if let found = node(named: text) {
+            return found.value
+        }
         return text.utf8.count >= Self.minIDLength ? uniqueNode(idPrefix: text).node?.value : nil
     }
 
@@ -99,9 +131,11 @@ extension Catalog {
     typealias Health = CatalogResult<[InstanceHealth]>
 
     /// Returns the checks with a status, or all checks for `any`.
-    func checks(inState state: String, meta filter: [(key: String, value: String)] = [], watch: inout WatchSet)
-        -> Checks
-    {
+    func checks(
+        inState state: String,
+        meta filter: [(key: String, value: String)] = [],
+        watch: inout WatchSet
+    ) -> Checks {
         let found: [Stored<HealthCheck>]
         if state == "any" {
             watch.insert(.table(.checks))
@@ -111,6 +145,7 @@ extension Catalog {
             watch.insert(.records(.checksByStatus, prefix: checksByStatus.watchedPrefix(of: key)))
             found = checksByStatus.entries(withPrefix: key).map(\.value)
         }
+
         return Checks(index: indexes.checks, value: narrowed(found, to: filter, watch: &watch))
     }
 
@@ -119,9 +154,11 @@ extension Catalog {
         return Checks(index: indexes.checks, value: checks(onNode: node))
     }
 
-    func serviceChecks(_ service: String, meta filter: [(key: String, value: String)] = [], watch: inout WatchSet)
-        -> Checks
-    {
+    func serviceChecks(
+        _ service: String,
+        meta filter: [(key: String, value: String)] = [],
+        watch: inout WatchSet
+    ) -> Checks {
         let key = CatalogKey.of(service)
         watch.insert(.records(.checksByService, prefix: checksByServiceName.watchedPrefix(of: key)))
         let found = checksByServiceName.entries(withPrefix: key).map(\.value)
@@ -130,7 +167,9 @@ extension Catalog {
     }
 
     private func narrowed(
-        _ checks: [Stored<HealthCheck>], to filter: [(key: String, value: String)], watch: inout WatchSet
+        _ checks: [Stored<HealthCheck>],
+        to filter: [(key: String, value: String)],
+        watch: inout WatchSet
     ) -> [Stored<HealthCheck>] {
         guard !filter.isEmpty else { return checks }
         watch.insert(.table(.nodes))
@@ -144,12 +183,17 @@ extension Catalog {
         let gateways = gatewayInstances(of: name, kind: .terminatingGateway, watch: &watch)
         let records = connectInstances(of: name) + gateways.value
         var index = gateways.index
+
         for record in records {
             let service = record.value.service.name
             watch.insert(.service(service.lowercased()))
             index = max(index, self.index(ofService: service, exists: true, withChecks: true))
         }
-        if records.isEmpty { index = max(index, self.index(ofService: name, exists: false, withChecks: true)) }
+
+        if records.isEmpty {
+            index = max(index, self.index(ofService: name, exists: false, withChecks: true))
+        }
+
         return Health(index: index, value: health(of: records))
     }
 
@@ -161,25 +205,41 @@ extension Catalog {
 }
 
 extension StateStore {
-    func checkServiceNodes(_ name: String, tags: [String]? = nil, watch: inout WatchSet) -> Catalog.Health {
+    func checkServiceNodes(
+        _ name: String,
+        tags: [String]? = nil,
+        watch: inout WatchSet
+    ) -> Catalog.Health {
         watch.insert(.service(name.lowercased()))
         return catalog.result(for: name, health(ofService: name), withTags: tags)
     }
 
     /// Returns the IDs of a service's instances whose checks all pass, in order.
     func passingIDs(ofService name: String) -> [String] {
-        if let kept = healthCache.passingIDs[name.lowercased()] { return kept }
+        if let kept = healthCache.passingIDs[name.lowercased()] {
+            return kept
+        }
+
         let found = health(ofService: name).filter(\.isPassing).map(\.service.id).sorted()
-        if !found.isEmpty { healthCache.passingIDs[name.lowercased()] = found }
+        if !found.isEmpty {
+            healthCache.passingIDs[name.lowercased()] = found
+        }
+
         return found
     }
 
     /// Cached until the service, its nodes or its checks change.
     private func health(ofService name: String) -> [InstanceHealth] {
         let key = name.lowercased()
-        if let kept = healthCache[key] { return kept }
+        if let kept = healthCache[key] {
+            return kept
+        }
+
         let found = catalog.health(of: catalog.instances(of: name))
-        if !found.isEmpty { healthCache.keep(found, of: key) }
+        if !found.isEmpty {
+            healthCache.keep(found, of: key)
+        }
+
         return found
     }
 }
@@ -187,9 +247,14 @@ extension StateStore {
 extension Catalog {
     /// Returns an instance with its node. With `mergingCentralConfig`, proxies and gateways keep only the name of their
     /// node, as in Consul. The caller merges the configuration itself.
-    func serviceNode(_ record: Stored<ServiceRecord>, mergingCentralConfig merges: Bool = false) -> ServiceNode? {
+    func serviceNode(
+        _ record: Stored<ServiceRecord>,
+        mergingCentralConfig merges: Bool = false
+    ) -> ServiceNode? {
         let service = record.value.service
-        if merges && (service.isSidecarProxy || service.kind.isGateway) { return record.value.withoutNode }
+        if merges && (service.isSidecarProxy || service.kind.isGateway) {
+            return record.value.withoutNode
+        }
         guard let node = node(named: record.value.node)?.value else { return nil }
         return ServiceNode(nodeName: record.value.node, node: node, service: service)
     }
@@ -210,7 +275,10 @@ struct ServiceTags: JSONWritable {
             for tag in service.tags ?? [] where !(tags[name]?.contains { $0.hasSameBytes(as: tag) } ?? false) {
                 tags[name, default: []].append(tag)
             }
-            if tags[name] == nil { tags[name] = [] }
+
+            if tags[name] == nil {
+                tags[name] = []
+            }
         }
     }
 
@@ -229,6 +297,7 @@ extension Catalog {
     private static let connectKinds: [ServiceKind] = [
         .connectProxy, .ingressGateway, .meshGateway, .terminatingGateway, .apiGateway,
     ]
+
     private static let connectNative = "connect-native"
 
     /// Counts nodes, services and instances (`consul agent/consul/state/usage.go`). The index is that of the services.
@@ -238,21 +307,32 @@ extension Catalog {
         var usage = ServiceUsage(instances: services.count, nodes: nodes.count)
         var counts: [String: Int] = [:]
         var lastName: String?
+
         for (_, record) in servicesByName {
             let service = record.value.service
             let name = service.name.lowercased()
-            if lastName.map({ !$0.hasSameBytes(as: name) }) ?? true { usage.services += 1 }
+            if lastName.map({ !$0.hasSameBytes(as: name) }) ?? true {
+                usage.services += 1
+            }
+
             lastName = name
             if service.kind == .typical {
-                if service.name != "consul" { usage.billableInstances += 1 }
+                if service.name != "consul" {
+                    usage.billableInstances += 1
+                }
             } else {
                 counts[service.kind.name, default: 0] += 1
             }
-            if service.connect.native { counts[Self.connectNative, default: 0] += 1 }
+
+            if service.connect.native {
+                counts[Self.connectNative, default: 0] += 1
+            }
         }
+
         for name in Self.connectKinds.map(\.name) + [Self.connectNative] {
             usage.connectInstances[name] = counts[name] ?? 0
         }
+
         return CatalogResult(index: indexes.services, value: usage)
     }
 
@@ -262,12 +342,19 @@ extension Catalog {
         var summary = CatalogSummary()
         var all = CatalogSummary.Health()
         for catalog in catalogs {
-            for (_, node) in catalog.nodes { all.add(worst(catalog.checks(ofService: "", onNode: node.value.name))) }
+            for (_, node) in catalog.nodes {
+                all.add(worst(catalog.checks(ofService: "", onNode: node.value.name)))
+            }
         }
-        if catalogs.contains(where: { $0.nodes.count > 0 }) { summary.nodes = [all] }
+
+        if catalogs.contains(where: { $0.nodes.count > 0 }) {
+            summary.nodes = [all]
+        }
+
         summary.services = Self.summary(catalogs.flatMap(\.serviceStatuses))
         summary.checks = Self.summary(
-            catalogs.flatMap { $0.checks.map { ($0.value.value.name, $0.value.value.status) } })
+            catalogs.flatMap { $0.checks.map { ($0.value.value.name, $0.value.value.status) } }
+        )
         return summary
     }
 
@@ -282,7 +369,9 @@ extension Catalog {
     /// Counts the statuses for each name. The result is sorted by the bytes of the names.
     private static func summary(_ all: [(name: String, status: HealthStatus)]) -> [CatalogSummary.Health] {
         var found: [KVKey: CatalogSummary.Health] = [:]
-        for (name, status) in all { found[KVKey(name), default: CatalogSummary.Health(name: name)].add(status) }
+        for (name, status) in all {
+            found[KVKey(name), default: CatalogSummary.Health(name: name)].add(status)
+        }
         return found.sorted { $0.key < $1.key }.map(\.value)
     }
 

@@ -28,7 +28,9 @@ struct Catalog {
     var virtualIPs = VirtualIPs()
     var mesh = MeshTables()
 
-    func node(named name: String) -> Stored<Node>? { nodes[CatalogKey.of(name)] }
+    func node(named name: String) -> Stored<Node>? {
+        nodes[CatalogKey.of(name)]
+    }
 
     /// Returns the node with this ID. For the prefix of an ID, returns the first match.
     func node(id: String) -> Stored<Node>? {
@@ -37,11 +39,17 @@ struct Catalog {
         return found.next()?.value
     }
 
-    func service(_ id: String, onNode node: String) -> Stored<ServiceRecord>? { services[CatalogKey.of(node, id)] }
+    func service(_ id: String, onNode node: String) -> Stored<ServiceRecord>? {
+        services[CatalogKey.of(node, id)]
+    }
 
-    func check(_ id: String, onNode node: String) -> Stored<HealthCheck>? { checks[CatalogKey.of(node, id)] }
+    func check(_ id: String, onNode node: String) -> Stored<HealthCheck>? {
+        checks[CatalogKey.of(node, id)]
+    }
 
-    func hasInstances(of name: String) -> Bool { servicesByName.containsKey(withPrefix: CatalogKey.of(name)) }
+    func hasInstances(of name: String) -> Bool {
+        servicesByName.containsKey(withPrefix: CatalogKey.of(name))
+    }
 
     /// Returns true if the service has a proxy or a Connect-native instance.
     func hasConnectInstances(of name: String) -> Bool {
@@ -50,8 +58,12 @@ struct Catalog {
 
     mutating func put(_ node: Node) {
         let record = Stored(node)
-        if let old = nodes.insert(record, for: CatalogKey.of(node.name)) { removeID(of: old.value) }
-        if let id = CatalogKey.uuid(node.id), !id.isEmpty { nodesByID[id] = record }
+        if let old = nodes.insert(record, for: CatalogKey.of(node.name)) {
+            removeID(of: old.value)
+        }
+        if let id = CatalogKey.uuid(node.id), !id.isEmpty {
+            nodesByID[id] = record
+        }
     }
 
     mutating func remove(_ node: Node) {
@@ -60,25 +72,31 @@ struct Catalog {
     }
 
     private mutating func removeID(of node: Node) {
-        if let id = CatalogKey.uuid(node.id), !id.isEmpty { nodesByID[id] = nil }
+        if let id = CatalogKey.uuid(node.id), !id.isEmpty {
+            nodesByID[id] = nil
+        }
     }
 
     mutating func put(_ record: ServiceRecord) {
         let stored = Stored(record)
         if let old = services.insert(stored, for: CatalogKey.of(record.node, record.service.id)) {
             setOtherKeys(of: old.value, to: nil)
-            let (former, service) = (old.value.service, record.service)
+            let former = old.value.service
+            let service = record.service
             if former.name != service.name || former.connectName != service.connectName {
                 indexes.moveStreams(of: former, to: service.indexes.modify)
             }
         }
+
         setOtherKeys(of: record, to: stored)
     }
 
     /// Adds the service's name, and the name that it serves in the mesh, to the names by kind.
     mutating func noteNames(of service: NodeService, index: UInt64) {
         kindNames.insert(service.name, kind: service.kind, index: index)
-        if let name = service.connectName, !name.isEmpty { kindNames.insert(name, kind: .connectEnabled, index: index) }
+        if let name = service.connectName, !name.isEmpty {
+            kindNames.insert(name, kind: .connectEnabled, index: index)
+        }
     }
 
     mutating func remove(_ record: ServiceRecord) {
@@ -104,6 +122,7 @@ struct Catalog {
                 }
             }
         }
+
         setOtherKeys(of: check, to: stored)
     }
 
@@ -193,19 +212,25 @@ enum CatalogKey {
     static func of(_ parts: String...) -> KVKey {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(parts.reduce(parts.count) { $0 + $1.utf8.count })
+
         for part in parts {
             append(part, to: &bytes)
             bytes.append(0)
         }
+
         return KVKey(bytes)
     }
 
     /// Returns the name, in lower case, from a key that consists of one name.
-    static func name(of key: KVKey) -> String { String(decoding: key.bytes.dropLast(), as: UTF8.self) }
+    static func name(of key: KVKey) -> String {
+        String(decoding: key.bytes.dropLast(), as: UTF8.self)
+    }
 
     private static func append(_ text: String, to bytes: inout [UInt8]) {
         for byte in text.utf8 {
-            if byte >= 0x80 { return appendUnicode(text, to: &bytes) }
+            if byte >= 0x80 {
+                return appendUnicode(text, to: &bytes)
+            }
             bytes.append(byte.lowercasedASCII)
         }
     }
@@ -216,13 +241,18 @@ enum CatalogKey {
     }
 
     /// Returns the bytes of a UUID or of the beginning of one, or nil if the text is neither.
-    static func uuid(_ text: String) -> KVKey? { (try? UUIDText.prefix(text)).map(KVKey.init) }
+    static func uuid(_ text: String) -> KVKey? {
+        (try? UUIDText.prefix(text)).map(KVKey.init)
+    }
 }
 
 /// An immutable record, shared by all tables that refer to it. A change replaces it.
 final class Stored<Value: Sendable>: Sendable {
     let value: Value
-    init(_ value: Value) { self.value = value }
+
+    init(_ value: Value) {
+        self.value = value
+    }
 }
 
 extension Stored: Stamped {
@@ -231,9 +261,13 @@ extension Stored: Stamped {
 }
 
 extension Stored: BinaryCodable where Value: BinaryCodable {
-    func write(to writer: inout BinaryWriter) { writer.value(value) }
+    func write(to writer: inout BinaryWriter) {
+        writer.value(value)
+    }
 
-    convenience init(from reader: inout BinaryReader) throws(FormatError) { self.init(try reader.value()) }
+    convenience init(from reader: inout BinaryReader) throws(FormatError) {
+        self.init(try reader.value())
+    }
 }
 
 /// A service instance and the name of its node.
@@ -242,9 +276,13 @@ struct ServiceRecord: BinaryRecord, Sendable {
     var node = ""
     var service = NodeService()
 
-    mutating func fields(_ io: inout some BinaryFields) { io(&node, &service) }
+    mutating func fields(_ io: inout some BinaryFields) {
+        io(&node, &service)
+    }
 }
 
-extension UInt64: Stamped { var stamp: UInt64 { self } }
+extension UInt64: Stamped {
+    var stamp: UInt64 { self }
+}
 
 typealias CatalogTable<Value: Sendable> = SortedTree<KVKey, Stored<Value>>

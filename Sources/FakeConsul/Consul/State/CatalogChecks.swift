@@ -7,13 +7,22 @@ extension StateStore {
         var check = check
         let existing = catalog.check(check.id, onNode: check.node)?.value
         let isChanged = try catalog.ensure(&check, over: existing, index: index)
-        if isChanged { touchServices(of: check) }
-        if check.status == .critical { invalidateSessions(ofCheck: check.id, onNode: check.node, index: index) }
+        if isChanged {
+            touchServices(of: check)
+        }
+        if check.status == .critical {
+            invalidateSessions(ofCheck: check.id, onNode: check.node, index: index)
+        }
+
         guard isChanged else { return }
+
         if let existing {
             touchCheck(existing)
-            if existing.serviceID != check.serviceID { touchServices(of: existing) }
+            if existing.serviceID != check.serviceID {
+                touchServices(of: existing)
+            }
         }
+
         touchCheck(check)
     }
 
@@ -28,10 +37,14 @@ extension StateStore {
 
     /// Updates the checks that follow a session: those of the type `session` with its name and node. They keep their
     /// own indexes (`updateSessionCheck`). Returns the changed ones.
-    @discardableResult func updateChecks(following session: Session, _ status: HealthStatus, index: UInt64)
-        -> [HealthCheck]
-    {
+    @discardableResult
+    func updateChecks(
+        following session: Session,
+        _ status: HealthStatus,
+        index: UInt64
+    ) -> [HealthCheck] {
         guard release.has(.checksFollowSessions) else { return [] }
+
         let followers = catalog.checks(onNode: session.node).filter { follower in
             follower.value.type == "session" && follower.value.definition.sessionName.hasSameBytes(as: session.name)
         }
@@ -40,6 +53,7 @@ extension StateStore {
             check.status = status
             check.output = "Session '\(session.id)' \(status == .passing ? "in force" : "is invalid")"
             guard (try? catalog.ensure(&check, over: existing, index: index)) == true else { return nil }
+
             check.indexes = existing.indexes
             catalog.put(check)
             touchServices(of: check)
@@ -50,26 +64,38 @@ extension StateStore {
     }
 
     private func touchServices(of check: HealthCheck) {
-        for record in catalog.services(with: check) { touchService(record.value.service.name) }
+        for record in catalog.services(with: check) {
+            touchService(record.value.service.name)
+        }
     }
 
     private func touchCheck(_ check: HealthCheck) {
         touch(.table(.checks))
         touch(.record(.checksByNode, CatalogKey.of(check.node)))
         touch(.record(.checksByStatus, CatalogKey.of(check.status.name)))
-        if !check.serviceName.isEmpty { touch(.record(.checksByService, CatalogKey.of(check.serviceName))) }
+        if !check.serviceName.isEmpty {
+            touch(.record(.checksByService, CatalogKey.of(check.serviceName)))
+        }
     }
 }
 
 /// The part that imported catalogs share: records and indexes.
 extension Catalog {
     /// Creates or updates a check, and copies its service's name and tags to it. Returns false if it is unchanged.
-    mutating func ensure(_ check: inout HealthCheck, over existing: HealthCheck?, index: UInt64) throws(StateRefusal)
-        -> Bool
-    {
-        if check.id.isEmpty { throw StateRefusal.checkWithoutID }
-        if check.status.name.isEmpty { check.status = .critical }
+    mutating func ensure(
+        _ check: inout HealthCheck,
+        over existing: HealthCheck?,
+        index: UInt64
+    ) throws(StateRefusal) -> Bool {
+        if check.id.isEmpty {
+            throw StateRefusal.checkWithoutID
+        }
+        if check.status.name.isEmpty {
+            check.status = .critical
+        }
+
         guard node(named: check.node) != nil else { throw StateRefusal.missingNode }
+
         let record = check.serviceID.isEmpty ? nil : service(check.serviceID, onNode: check.node)
         if let record {
             check.serviceName = record.value.service.name
@@ -77,7 +103,11 @@ extension Catalog {
         } else if !check.serviceID.isEmpty {
             throw StateRefusal.missingService
         }
-        if let existing, existing.isSame(as: check) { return false }
+
+        if let existing, existing.isSame(as: check) {
+            return false
+        }
+
         moveServices(of: check, record, to: index)
         check.indexes = RaftIndexes(create: existing?.indexes.create ?? index, modify: index)
         put(check)
@@ -85,28 +115,50 @@ extension Catalog {
         return true
     }
 
-    @discardableResult mutating func deleteCheck(_ id: String, onNode node: String, index: UInt64) -> HealthCheck? {
+    @discardableResult
+    mutating func deleteCheck(_ id: String, onNode node: String, index: UInt64) -> HealthCheck? {
         guard let check = check(id, onNode: node)?.value else { return nil }
-        if check.serviceID.isEmpty { indexes.moveServices(to: index) }
-        moveServices(of: check, check.serviceID.isEmpty ? nil : service(check.serviceID, onNode: node), to: index)
+
+        if check.serviceID.isEmpty {
+            indexes.moveServices(to: index)
+        }
+
+        moveServices(
+            of: check,
+            check.serviceID.isEmpty ? nil : service(check.serviceID, onNode: node),
+            to: index
+        )
+
         remove(check)
         indexes.moveChecks(to: index)
         return check
     }
 
     /// Raises the indexes of the check's service or, for a check of a node, of all services on it.
-    private mutating func moveServices(of check: HealthCheck, _ record: Stored<ServiceRecord>?, to index: UInt64) {
-        if check.serviceID.isEmpty { return moveServices(onNode: check.node, to: index) }
+    private mutating func moveServices(
+        of check: HealthCheck,
+        _ record: Stored<ServiceRecord>?,
+        to index: UInt64
+    ) {
+        if check.serviceID.isEmpty {
+            return moveServices(onNode: check.node, to: index)
+        }
+
         indexes.moveService(check.serviceName, to: index)
         guard let service = record?.value.service else { return }
+
         indexes.moveKind(service.kind, to: index)
         // The service may have got another name since.
-        if service.name != check.serviceName { indexes.moveStreams(of: service, to: index) }
+        if service.name != check.serviceName {
+            indexes.moveStreams(of: service, to: index)
+        }
     }
 
     /// Returns the instances whose health includes a check: its own, or all on the node.
     func services(with check: HealthCheck) -> [Stored<ServiceRecord>] {
-        if check.serviceID.isEmpty { return services(onNode: check.node) }
+        if check.serviceID.isEmpty {
+            return services(onNode: check.node)
+        }
         return service(check.serviceID, onNode: check.node).map { [$0] } ?? []
     }
 

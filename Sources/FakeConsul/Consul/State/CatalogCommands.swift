@@ -36,13 +36,18 @@ struct DeregisterCommand: BinaryRecord, Sendable {
 
 extension StateStore {
     func apply(_ command: RegisterCommand, index: UInt64) -> CommandResult {
-        if !command.peer.isEmpty { return applyImported(command, index: index) }
+        if !command.peer.isEmpty {
+            return applyImported(command, index: index)
+        }
+
         let before = mayFailHalfway(command) ? tables : nil
         do {
             try ensureRegistration(command, index: index)
             return .done
         } catch {
-            if let before { tables = before }
+            if let before {
+                tables = before
+            }
             return .refused(error.message)
         }
     }
@@ -57,6 +62,7 @@ extension StateStore {
         } else {
             deleteNode(command.node, index: index)
         }
+
         return .done
     }
 
@@ -66,8 +72,11 @@ extension StateStore {
     private func mayFailHalfway(_ command: RegisterCommand) -> Bool {
         if let service = command.service {
             let isPlain = service.kind == .typical && service.connectName == nil
-            if !isPlain || Metadata.refusal(ofService: service.meta, kind: service.kind) != nil { return true }
+            if !isPlain || Metadata.refusal(ofService: service.meta, kind: service.kind) != nil {
+                return true
+            }
         }
+
         return command.checks.contains { check in
             let hasService =
                 check.serviceID.isEmpty || command.service?.id.hasSameBytes(as: check.serviceID) == true
@@ -80,7 +89,10 @@ extension StateStore {
     func ensureRegistration(_ command: RegisterCommand, index: UInt64) throws(StateRefusal) {
         try ensureRegisteredNode(command, index: index)
         let node = command.node.name
-        if let service = command.service { try ensureRegisteredService(service, onNode: node, index: index) }
+        if let service = command.service {
+            try ensureRegisteredService(service, onNode: node, index: index)
+        }
+
         for check in command.checks {
             guard check.node.isSameName(as: node) else {
                 throw StateRefusal("check node \(GoQuote.quote(check.node)) does not match node \(GoQuote.quote(node))")
@@ -92,31 +104,50 @@ extension StateStore {
     }
 
     private func ensureRegisteredNode(_ command: RegisterCommand, index: UInt64) throws(StateRefusal) {
-        if let existing = catalog.node(named: command.node.name), !command.changes(existing.value) { return }
-        try wrapping("failed inserting node") { () throws(StateRefusal) in try ensureNode(command.node, index: index) }
-    }
-
-    private func ensureRegisteredService(_ service: NodeService, onNode node: String, index: UInt64)
-        throws(StateRefusal)
-    {
-        if let existing = catalog.service(service.id, onNode: node), existing.value.service.isSame(as: service) {
+        if let existing = catalog.node(named: command.node.name), !command.changes(existing.value) {
             return
         }
+        try wrapping("failed inserting node") { () throws(StateRefusal) in
+            try ensureNode(command.node, index: index)
+        }
+    }
+
+    private func ensureRegisteredService(
+        _ service: NodeService,
+        onNode node: String,
+        index: UInt64
+    ) throws(StateRefusal) {
+        if let existing = catalog.service(service.id, onNode: node),
+            existing.value.service.isSame(as: service)
+        {
+            return
+        }
+
         try wrapping("failed inserting service") { () throws(StateRefusal) in
             try ensureService(service, onNode: node, index: index)
         }
     }
 
     /// Adds the failed step to an error, in Consul's words.
-    private func wrapping(_ context: String, _ body: () throws(StateRefusal) -> Void) throws(StateRefusal) {
-        do { try body() } catch { throw StateRefusal("\(context): \(error.message)") }
+    private func wrapping(
+        _ context: String,
+        _ body: () throws(StateRefusal) -> Void
+    ) throws(StateRefusal) {
+        do {
+            try body()
+        } catch {
+            throw StateRefusal("\(context): \(error.message)")
+        }
     }
 
     /// Creates or updates a node (`ensureNodeTxn`). If its ID is known under another name, the old node is deleted with
     /// everything on it. Fails if the name belongs to another node that is alive.
     func ensureNode(_ node: Node, index: UInt64) throws(StateRefusal) {
         let existing = try renamed(node, index: index) ?? catalog.node(named: node.name)?.value
-        if let existing, node.isSame(as: existing) { return }
+        if let existing, node.isSame(as: existing) {
+            return
+        }
+
         var node = node
         node.indexes = RaftIndexes(create: existing?.indexes.create ?? index, modify: index)
         insert(node)
@@ -131,17 +162,26 @@ extension StateStore {
             }
             return nil
         }
-        if existing.name.isSameName(as: node.name) { return existing }
+
+        if existing.name.isSameName(as: node.name) {
+            return existing
+        }
         if let refusal = nameConflict(of: node, allowingNoID: false) {
             throw StateRefusal("Error while renaming Node ID: \(GoQuote.quote(node.id)) (\(node.address)): \(refusal)")
         }
+
         deleteNode(existing.name, index: index)
         return existing
     }
 
     /// Returns an error if another node with this name is alive according to its Serf check.
     private func nameConflict(of node: Node, allowingNoID: Bool) -> String? {
-        guard let other = catalog.node(named: node.name)?.value, !other.id.hasSameBytes(as: node.id) else { return nil }
+        guard let other = catalog.node(named: node.name)?.value,
+            !other.id.hasSameBytes(as: node.id)
+        else {
+            return nil
+        }
+
         let serfHealth = catalog.check(HealthCheck.serfHealthID, onNode: other.name)?.value
         let isAlive = serfHealth.map { $0.status != .critical } ?? false
         guard isAlive, !(other.id.isEmpty && allowingNoID) else { return nil }
@@ -149,7 +189,10 @@ extension StateStore {
     }
 
     private func insert(_ node: Node) {
-        if let old = catalog.node(named: node.name)?.value { touchMeta(of: old) }
+        if let old = catalog.node(named: node.name)?.value {
+            touchMeta(of: old)
+        }
+
         touchMeta(of: node)
         catalog.put(node)
         let index = node.indexes.modify
@@ -157,18 +200,26 @@ extension StateStore {
         catalog.indexes.moveNode(node.name, to: index)
         touchNode(node.name)
         moveAllServices(onNode: node.name, to: index)
-        for record in catalog.services(onNode: node.name) { touchInstance(record.value.service) }
+
+        for record in catalog.services(onNode: node.name) {
+            touchInstance(record.value.service)
+        }
     }
 
     /// Deletes a node with its services, checks, coordinates and sessions (`deleteNodeTxn`). Does nothing if there is
     /// no such node.
     func deleteNode(_ name: String, index: UInt64) {
         guard let node = catalog.node(named: name)?.value else { return }
+
         moveAllServices(onNode: name, to: index)
         for record in catalog.services(onNode: name) {
             deleteService(record.value.service.id, onNode: name, index: index)
         }
-        for check in catalog.checks(onNode: name) { deleteCheck(check.value.id, onNode: name, index: index) }
+
+        for check in catalog.checks(onNode: name) {
+            deleteCheck(check.value.id, onNode: name, index: index)
+        }
+
         touchMeta(of: node)
         catalog.remove(node)
         catalog.indexes.moveNodes(to: index)
@@ -180,7 +231,9 @@ extension StateStore {
     }
 
     private func touchMeta(of node: Node) {
-        for (key, value) in node.meta?.pairs ?? [] { touch(.record(.nodesByMeta, CatalogKey.of(key, value))) }
+        for (key, value) in node.meta?.pairs ?? [] {
+            touch(.record(.nodesByMeta, CatalogKey.of(key, value)))
+        }
     }
 
     private func touchNode(_ name: String) {

@@ -22,28 +22,61 @@ struct CatalogIndexes: BinaryRecord {
 
     /// Returns the index of a service's instances, or nil if it has none. As in Consul, it remains if all instances are
     /// renamed.
-    func service(_ name: String) -> UInt64? { service[CatalogKey.of(name)] }
+    func service(_ name: String) -> UInt64? {
+        service[CatalogKey.of(name)]
+    }
 
-    func node(_ name: String) -> UInt64 { node[CatalogKey.of(name)] ?? 0 }
+    func node(_ name: String) -> UInt64 {
+        node[CatalogKey.of(name)] ?? 0
+    }
 
     /// Returns the index of a service's last change that only the streaming backend reports.
-    func stream(of name: String) -> UInt64 { stream[CatalogKey.of(name)] ?? 0 }
+    func stream(of name: String) -> UInt64 {
+        stream[CatalogKey.of(name)] ?? 0
+    }
 
-    func services(ofKind kind: ServiceKind) -> UInt64 { self.kind[CatalogKey.of(kind.indexName)] ?? 0 }
+    func services(ofKind kind: ServiceKind) -> UInt64 {
+        self.kind[CatalogKey.of(kind.indexName)] ?? 0
+    }
 
-    mutating func moveNodes(to index: UInt64) { nodes = max(nodes, index) }
-    mutating func moveServices(to index: UInt64) { services = max(services, index) }
-    mutating func moveChecks(to index: UInt64) { checks = max(checks, index) }
-    mutating func moveServiceExtinction(to index: UInt64) { serviceExtinction = max(serviceExtinction, index) }
-    mutating func moveNodeExtinction(to index: UInt64) { nodeExtinction = max(nodeExtinction, index) }
-    mutating func moveNode(_ name: String, to index: UInt64) { Self.move(&node, name, to: index) }
-    mutating func moveService(_ name: String, to index: UInt64) { Self.move(&service, name, to: index) }
-    mutating func moveKind(_ kind: ServiceKind, to index: UInt64) { Self.move(&self.kind, kind.indexName, to: index) }
+    mutating func moveNodes(to index: UInt64) {
+        nodes = max(nodes, index)
+    }
+
+    mutating func moveServices(to index: UInt64) {
+        services = max(services, index)
+    }
+
+    mutating func moveChecks(to index: UInt64) {
+        checks = max(checks, index)
+    }
+
+    mutating func moveServiceExtinction(to index: UInt64) {
+        serviceExtinction = max(serviceExtinction, index)
+    }
+
+    mutating func moveNodeExtinction(to index: UInt64) {
+        nodeExtinction = max(nodeExtinction, index)
+    }
+
+    mutating func moveNode(_ name: String, to index: UInt64) {
+        Self.move(&node, name, to: index)
+    }
+
+    mutating func moveService(_ name: String, to index: UInt64) {
+        Self.move(&service, name, to: index)
+    }
+
+    mutating func moveKind(_ kind: ServiceKind, to index: UInt64) {
+        Self.move(&self.kind, kind.indexName, to: index)
+    }
 
     /// Raises the streams' indexes of an instance's service, and of the service that it represents in the mesh.
     mutating func moveStreams(of service: NodeService, to index: UInt64) {
         Self.move(&stream, service.name, to: index)
-        if let name = service.connectName { Self.move(&stream, name, to: index) }
+        if let name = service.connectName {
+            Self.move(&stream, name, to: index)
+        }
     }
 
     /// Raises the indexes that every change to an instance affects.
@@ -52,15 +85,29 @@ struct CatalogIndexes: BinaryRecord {
         moveKind(service.kind, to: index)
         moveNodes(to: index)
         moveNode(node, to: index)
-        if service.connectName != nil { moveStreams(of: service, to: index) }
+
+        if service.connectName != nil {
+            moveStreams(of: service, to: index)
+        }
     }
 
-    mutating func removeNode(_ name: String) { node[CatalogKey.of(name)] = nil }
-    mutating func removeService(_ name: String) { service[CatalogKey.of(name)] = nil }
+    mutating func removeNode(_ name: String) {
+        node[CatalogKey.of(name)] = nil
+    }
 
-    private static func move(_ entries: inout SortedTree<KVKey, UInt64>, _ name: String, to index: UInt64) {
+    mutating func removeService(_ name: String) {
+        service[CatalogKey.of(name)] = nil
+    }
+
+    private static func move(
+        _ entries: inout SortedTree<KVKey, UInt64>,
+        _ name: String,
+        to index: UInt64
+    ) {
         let key = CatalogKey.of(name)
-        if let known = entries[key], known >= index { return }
+        if let known = entries[key], known >= index {
+            return
+        }
         entries[key] = index
     }
 
@@ -77,28 +124,45 @@ struct CatalogIndexes: BinaryRecord {
     func write(to records: inout StateRecordWriter, peer: String? = nil) {
         let mark = "peer.\(peer ?? "~"):"
         for (name, index) in [("nodes", nodes), ("services", services), ("checks", checks)] {
-            if peer == nil { records.index(name, index) }
+            if peer == nil {
+                records.index(name, index)
+            }
             records.index(mark + name, index)
         }
+
         records.index(mark + "service_last_extinction", serviceExtinction)
         records.index(mark + "node_last_extinction", nodeExtinction)
+
         for (prefix, entries) in [("service.", service), ("node.", node), ("service_kind.", kind)] {
-            for (key, index) in entries { records.index(mark + prefix + CatalogKey.name(of: key), index) }
+            for (key, index) in entries {
+                records.index(mark + prefix + CatalogKey.name(of: key), index)
+            }
         }
     }
 
     /// Raises the index with this name. Snapshots contain it because it can be higher than the index of any object.
     mutating func take(_ name: Substring, _ index: UInt64) {
         switch name {
-        case "nodes": moveNodes(to: index)
-        case "services": moveServices(to: index)
-        case "checks": moveChecks(to: index)
-        case "service_last_extinction": moveServiceExtinction(to: index)
-        case "node_last_extinction": moveNodeExtinction(to: index)
+        case "nodes":
+            moveNodes(to: index)
+        case "services":
+            moveServices(to: index)
+        case "checks":
+            moveChecks(to: index)
+        case "service_last_extinction":
+            moveServiceExtinction(to: index)
+        case "node_last_extinction":
+            moveNodeExtinction(to: index)
         default:
-            if let service = name.behind("service.") { moveService(service, to: index) }
-            if let node = name.behind("node.") { moveNode(node, to: index) }
-            if let kind = name.behind("service_kind.") { Self.move(&self.kind, kind, to: index) }
+            if let service = name.behind("service.") {
+                moveService(service, to: index)
+            }
+            if let node = name.behind("node.") {
+                moveNode(node, to: index)
+            }
+            if let kind = name.behind("service_kind.") {
+                Self.move(&self.kind, kind, to: index)
+            }
         }
     }
 }
@@ -134,7 +198,9 @@ struct KindNames {
 
     /// Snapshots contain only the indexes. The names are derived from the services.
     func write(to records: inout StateRecordWriter) {
-        for (key, index) in index { records.index("kind_service_names." + CatalogKey.name(of: key), index) }
+        for (key, index) in index {
+            records.index("kind_service_names." + CatalogKey.name(of: key), index)
+        }
     }
 
     /// Replaces the index derived from the services. That one can be too high, because updating a service adds no name.
@@ -144,4 +210,8 @@ struct KindNames {
     }
 }
 
-extension KindNames: BinaryRecord { mutating func fields(_ io: inout some BinaryFields) { io(&table, &index) } }
+extension KindNames: BinaryRecord {
+    mutating func fields(_ io: inout some BinaryFields) {
+        io(&table, &index)
+    }
+}

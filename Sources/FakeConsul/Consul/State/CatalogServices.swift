@@ -6,24 +6,37 @@ extension StateStore {
         if let refusal = Metadata.refusal(ofService: service.meta, kind: service.kind) {
             throw StateRefusal("Invalid Service Meta for node \(node) and serviceID \(service.id): \(refusal)")
         }
+
         var service = service
         let existing = catalog.service(service.id, onNode: node)?.value
         linkGateways(to: service, index: index)
         noteNames(of: service, index: index)
         linkUpstreams(of: service, onNode: node, before: existing?.service, index: index)
         try assignVirtualIP(to: &service, index: index)
-        if service.weights.map({ $0.refusal != nil }) ?? true { service.weights = Weights() }
+
+        if service.weights.map({ $0.refusal != nil }) ?? true {
+            service.weights = Weights()
+        }
+
         guard catalog.node(named: node) != nil else { throw StateRefusal.missingNode }
+
         service.indexes = RaftIndexes(create: index, modify: index)
         if let existing {
             let isSame =
                 existing.service.weights == service.weights && existing.node.isSameName(as: node)
                 && existing.service.hasSameCatalogFields(as: service)
-            if isSame { return }
+            if isSame {
+                return
+            }
+
             service.indexes.create = existing.service.indexes.create
             touchInstance(existing.service)
-            if existing.service.name != service.name { touchService(existing.service.name) }
+
+            if existing.service.name != service.name {
+                touchService(existing.service.name)
+            }
         }
+
         insert(ServiceRecord(node: node, service: service))
     }
 
@@ -40,16 +53,24 @@ extension StateStore {
     private func assignVirtualIP(to service: inout NodeService, index: UInt64) throws(StateRefusal) {
         if let name = service.connectName, !name.isEmpty {
             let address: String
-            do { address = try assignVirtualIP(to: name, index: index) } catch {
+            do {
+                address = try assignVirtualIP(to: name, index: index)
+            } catch {
                 throw StateRefusal("failed updating virtual IP: \(error.message)")
             }
+
             var addresses = service.taggedAddresses ?? [:]
             addresses["consul-virtual"] = ServiceAddress(address: address, port: service.port)
             service.taggedAddresses = addresses
         }
-        if service.kind == .terminatingGateway, let entry = configEntries[.terminatingGateway, service.name] {
+
+        if service.kind == .terminatingGateway,
+            let entry = configEntries[.terminatingGateway, service.name]
+        {
             var addresses = service.taggedAddresses ?? [:]
-            for (tag, address) in try gatewayAddresses(of: entry, index: index).pairs { addresses[tag] = address }
+            for (tag, address) in try gatewayAddresses(of: entry, index: index).pairs {
+                addresses[tag] = address
+            }
             service.taggedAddresses = addresses
         }
     }
@@ -73,23 +94,28 @@ extension StateStore {
     /// Deletes an instance with its checks (`deleteServiceTxn`). Does nothing if there is no such instance.
     func deleteService(_ id: String, onNode node: String, index: UInt64) {
         guard let record = catalog.service(id, onNode: node)?.value else { return }
+
         let service = record.service
         for check in catalog.checks(ofService: id, onNode: node) {
             deleteCheck(check.value.id, onNode: node, index: index)
         }
+
         catalog.indexes.moveChecks(to: index)
         catalog.remove(record)
         moveTables(for: service, onNode: node, to: index)
         unlinkUpstreams(of: service, onNode: node, index: index)
+
         if catalog.hasInstances(of: service.name) {
             moveServiceAndWake(service.name, to: index)
         } else {
             removeLastInstance(of: service, index: index)
         }
+
         if let name = service.connectName, !catalog.hasConnectInstances(of: name) {
             catalog.kindNames.remove(name, kind: .connectEnabled, index: index)
             unlinkGateways(from: name, index: index)
         }
+
         unlinkGateways(from: service.name, index: index)
     }
 
@@ -110,12 +136,16 @@ extension StateStore {
         touchService(name)
     }
 
-    func touchService(_ name: String) { touch(.service(name.lowercased())) }
+    func touchService(_ name: String) {
+        touch(.service(name.lowercased()))
+    }
 
     /// Wakes reads of a service's instances that don't include checks.
     func touchInstance(_ service: NodeService) {
         touch(.instances(service.name.lowercased()))
-        if let name = service.connectName { touch(.connectInstances(name.lowercased())) }
+        if let name = service.connectName {
+            touch(.connectInstances(name.lowercased()))
+        }
     }
 }
 

@@ -28,21 +28,36 @@ indirect enum Command: Sendable, BinaryCodable {
 
     func write(to writer: inout BinaryWriter) {
         switch self {
-        case .kv(let verb, let pair): writer.choice(1, verb, pair)
-        case .session(let change): writer.choice(2, change)
-        case .transaction(let operations): writer.choice(3, operations)
-        case .register(let command): writer.choice(4, command)
-        case .deregister(let command): writer.choice(5, command)
-        case .autopilot(let configuration, let isConditional): writer.choice(6, configuration, isConditional)
-        case .connect(let commands): writer.choice(7, commands)
-        case .peering(let command): writer.choice(8, command)
-        case .acl(let command): writer.choice(9, command)
-        case .coordinates(let batch): writer.choice(10, batch)
-        case .preparedQuery(let change): writer.choice(11, change)
-        case .federation(let changes): writer.choice(12, changes)
-        case .configEntry(let command): writer.choice(13, command)
-        case .intention(let command): writer.choice(14, command)
-        case .manualVIPs(let command): writer.choice(15, command)
+        case .kv(let verb, let pair):
+            writer.choice(1, verb, pair)
+        case .session(let change):
+            writer.choice(2, change)
+        case .transaction(let operations):
+            writer.choice(3, operations)
+        case .register(let command):
+            writer.choice(4, command)
+        case .deregister(let command):
+            writer.choice(5, command)
+        case .autopilot(let configuration, let isConditional):
+            writer.choice(6, configuration, isConditional)
+        case .connect(let commands):
+            writer.choice(7, commands)
+        case .peering(let command):
+            writer.choice(8, command)
+        case .acl(let command):
+            writer.choice(9, command)
+        case .coordinates(let batch):
+            writer.choice(10, batch)
+        case .preparedQuery(let change):
+            writer.choice(11, change)
+        case .federation(let changes):
+            writer.choice(12, changes)
+        case .configEntry(let command):
+            writer.choice(13, command)
+        case .intention(let command):
+            writer.choice(14, command)
+        case .manualVIPs(let command):
+            writer.choice(15, command)
         }
     }
 

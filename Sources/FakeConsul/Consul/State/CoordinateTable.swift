@@ -3,13 +3,17 @@
 /// The network coordinates of nodes, by node and segment (`consul agent/consul/state/coordinate.go`).
 typealias CoordinateTable = RecordTable<NodeCoordinate>
 
-extension NodeCoordinate: Keyed { var key: KVKey { CatalogKey.of(node, segment) } }
+extension NodeCoordinate: Keyed {
+    var key: KVKey { CatalogKey.of(node, segment) }
+}
 
 extension CoordinateTable {
     /// Removes the coordinates of a node. Returns false if it has none.
     mutating func remove(node: String, index: UInt64) -> Bool {
         let found = of(node)
-        for coordinate in found { remove(coordinate.key, index: index) }
+        for coordinate in found {
+            remove(coordinate.key, index: index)
+        }
         return !found.isEmpty
     }
 
@@ -26,17 +30,27 @@ extension CoordinateTable {
         return found
     }
 
-    func of(_ node: String) -> [NodeCoordinate] { all(withPrefix: CatalogKey.of(node)) }
+    func of(_ node: String) -> [NodeCoordinate] {
+        all(withPrefix: CatalogKey.of(node))
+    }
 
     /// Returns the estimated round-trip time between two nodes in nanoseconds, or nil if it is unknown. If a node is in
     /// a single segment, as clients are, that segment is used for both (`consul lib/rtt.go Intersect`).
     static func distance(from source: [NodeCoordinate], to target: [NodeCoordinate]) -> Int64? {
         var segment = ""
-        if source.count == 1 { segment = source[0].segment }
-        if target.count == 1 { segment = target[0].segment }
+        if source.count == 1 {
+            segment = source[0].segment
+        }
+        if target.count == 1 {
+            segment = target[0].segment
+        }
+
         guard let from = source.first(where: { $0.segment == segment }),
             let to = target.first(where: { $0.segment == segment })
-        else { return nil }
+        else {
+            return nil
+        }
+
         return from.coordinate.distance(to: to.coordinate)
     }
 }
@@ -52,7 +66,9 @@ extension StateStore {
     }
 
     func removeCoordinates(ofNode node: String, index: UInt64) {
-        if tables.coordinates.remove(node: node, index: index) { touchCoordinate(of: node) }
+        if tables.coordinates.remove(node: node, index: index) {
+            touchCoordinate(of: node)
+        }
     }
 
     private func touchCoordinate(of node: String) {

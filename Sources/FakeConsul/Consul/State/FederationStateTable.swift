@@ -4,7 +4,9 @@
 /// (`consul agent/consul/state/federation_state.go`).
 typealias FederationStateTable = RecordTable<FederationState>
 
-extension FederationState: Keyed { var key: KVKey { CatalogKey.of(datacenter) } }
+extension FederationState: Keyed {
+    var key: KVKey { CatalogKey.of(datacenter) }
+}
 
 extension FederationStateTable {
     subscript(datacenter: String) -> FederationState? { self[CatalogKey.of(datacenter)] }
@@ -22,8 +24,15 @@ extension FederationStateTable {
     /// Sets a state. In the primary datacenter, `primaryModifyIndex` is still 0 and becomes this index.
     mutating func set(_ state: FederationState, index: UInt64) {
         var state = state
-        state.indexes = RaftIndexes(create: self[state.datacenter]?.indexes.create ?? index, modify: index)
-        if state.primaryModifyIndex == 0 { state.primaryModifyIndex = index }
+        state.indexes = RaftIndexes(
+            create: self[state.datacenter]?.indexes.create ?? index,
+            modify: index
+        )
+
+        if state.primaryModifyIndex == 0 {
+            state.primaryModifyIndex = index
+        }
+
         insert(state, index: index)
     }
 }
@@ -41,7 +50,11 @@ extension StateStore {
                 isChanged = isChanged || removed != nil
             }
         }
-        if isChanged { touch(.table(.federationStates)) }
+
+        if isChanged {
+            touch(.table(.federationStates))
+        }
+
         return .accepted(true)
     }
 }

@@ -17,21 +17,34 @@ final class InstanceHealth: JSONWritable {
         isPassing = checks.allSatisfy { $0.value.status == .passing }
     }
 
-    var value: CheckServiceNode { CheckServiceNode(node: node.value, service: service, checks: checks.map(\.value)) }
+    var value: CheckServiceNode {
+        CheckServiceNode(node: node.value, service: service, checks: checks.map(\.value))
+    }
 
     /// The instance as Consul's streaming backend returns it: protocol buffers lose empty maps.
     private(set) lazy var streamed: InstanceHealth = {
-        var (node, record) = (node.value, record.value)
-        if node.meta?.isEmpty ?? false { node.meta = nil }
-        if node.taggedAddresses?.isEmpty ?? false { node.taggedAddresses = nil }
-        if record.service.meta?.isEmpty ?? false { record.service.meta = nil }
+        var node = node.value
+        var record = record.value
+        if node.meta?.isEmpty ?? false {
+            node.meta = nil
+        }
+        if node.taggedAddresses?.isEmpty ?? false {
+            node.taggedAddresses = nil
+        }
+        if record.service.meta?.isEmpty ?? false {
+            record.service.meta = nil
+        }
+
         return InstanceHealth(node: Stored(node), record: Stored(record), checks: checks)
     }()
 
     /// The order of the streaming backend: by the bytes of the node's name and the service's ID.
     func precedesInStream(_ other: InstanceHealth) -> Bool {
-        let (name, otherName) = (node.value.name, other.node.value.name)
-        if name.hasSameBytes(as: otherName) { return service.id.precedesInBytes(other.service.id) }
+        let name = node.value.name
+        let otherName = other.node.value.name
+        if name.hasSameBytes(as: otherName) {
+            return service.id.precedesInBytes(other.service.id)
+        }
         return name.precedesInBytes(otherName)
     }
 
@@ -39,7 +52,10 @@ final class InstanceHealth: JSONWritable {
     private var written: [(release: ConsulRelease, pretty: Bool, json: [UInt8])] = []
 
     fileprivate func json(pretty: Bool, _ release: ConsulRelease) -> [UInt8] {
-        if let known = written.first(where: { $0.pretty == pretty && $0.release == release }) { return known.json }
+        if let known = written.first(where: { $0.pretty == pretty && $0.release == release }) {
+            return known.json
+        }
+
         var json = JSONWriter(pretty: pretty, release)
         json.array { value.write(to: &$0) }
         let (begin, end) = pretty ? ("[\n    ", "\n]") : ("[", "]")
@@ -74,13 +90,18 @@ final class HealthCache {
     subscript(_ service: String) -> [InstanceHealth]? { services[service] }
 
     func keep(_ instances: [InstanceHealth], of service: String) {
-        if services.count >= Self.limit { (services, passingIDs) = ([:], [:]) }
+        if services.count >= Self.limit {
+            services = [:]
+            passingIDs = [:]
+        }
         services[service] = instances
     }
 
     /// Returns the number of a service's instances whose checks all pass. It takes time only for changed nodes.
     func passingCount(of service: String, in catalog: Catalog) -> Int {
-        if counts == nil { counts = PassingCounts(changedNodes: Set(catalog.nodes.map(\.key))) }
+        if counts == nil {
+            counts = PassingCounts(changedNodes: Set(catalog.nodes.map(\.key)))
+        }
         counts?.update(from: catalog)
         return counts?.totals[CatalogKey.of(service)] ?? 0
     }
@@ -88,14 +109,23 @@ final class HealthCache {
     /// Removes what a change makes outdated.
     func forget(_ key: WatchKey) {
         switch key {
-        case .service(let name): (services[name], passingIDs[name]) = (nil, nil)
-        case .node(let name): counts?.changedNodes.insert(CatalogKey.of(name))
-        case .record(.checksByNode, let node): counts?.changedNodes.insert(node)
-        default: break
+        case .service(let name):
+            services[name] = nil
+            passingIDs[name] = nil
+        case .node(let name):
+            counts?.changedNodes.insert(CatalogKey.of(name))
+        case .record(.checksByNode, let node):
+            counts?.changedNodes.insert(node)
+        default:
+            break
         }
     }
 
-    func forgetAll() { (services, passingIDs, counts) = ([:], [:], nil) }
+    func forgetAll() {
+        services = [:]
+        passingIDs = [:]
+        counts = nil
+    }
 }
 
 /// The number of passing instances of each service. Nodes and services have their keys in the catalog.
@@ -109,10 +139,17 @@ private struct PassingCounts {
         for node in changedNodes {
             let instances = catalog.health(of: catalog.services.entries(withPrefix: node).map(\.value))
             let passing = instances.filter(\.isPassing).map { CatalogKey.of($0.service.name) }
-            for service in counted[node] ?? [] { totals[service, default: 0] -= 1 }
-            for service in passing { totals[service, default: 0] += 1 }
+            for service in counted[node] ?? [] {
+                totals[service, default: 0] -= 1
+            }
+
+            for service in passing {
+                totals[service, default: 0] += 1
+            }
+
             counted[node] = passing.isEmpty ? nil : passing
         }
+
         changedNodes = []
     }
 }

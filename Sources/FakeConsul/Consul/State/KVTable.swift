@@ -41,15 +41,24 @@ struct KVTable {
     mutating func removeAll(withPrefix prefix: KVKey, index: UInt64) -> [KVKey] {
         let removed = pairs.removeAll(withPrefix: prefix)
         guard !removed.isEmpty else { return [] }
-        for (key, old) in removed { setHolder(of: key, from: old.session, to: "") }
-        if !prefix.isEmpty { bury(prefix, index: index) }
+
+        for (key, old) in removed {
+            setHolder(of: key, from: old.session, to: "")
+        }
+
+        if !prefix.isEmpty {
+            bury(prefix, index: index)
+        }
+
         pairsIndex = index
         return removed.map(\.key)
     }
 
     mutating func reapTombstones(upTo index: UInt64) {
         let expired = tombstones.filter { $0.value <= index }
-        for (key, _) in expired { tombstones.remove(key) }
+        for (key, _) in expired {
+            tombstones.remove(key)
+        }
     }
 
     private mutating func bury(_ key: KVKey, index: UInt64) {
@@ -58,18 +67,28 @@ struct KVTable {
     }
 
     private mutating func setHolder(of key: KVKey, from old: String, to new: String) {
-        if old != new { holderVersion += 1 }
+        if old != new {
+            holderVersion += 1
+        }
+
         if !old.isEmpty {
             let id = old.lowercased()
             held[id]?.remove(key)
-            if held[id]?.isEmpty == true { held[id] = nil }
+            if held[id]?.isEmpty == true {
+                held[id] = nil
+            }
         }
-        if !new.isEmpty { held[new.lowercased(), default: []].insert(key) }
+
+        if !new.isEmpty {
+            held[new.lowercased(), default: []].insert(key)
+        }
     }
 
     // MARK: Restoring
 
-    mutating func restore(_ pair: KVPair) { put(pair, index: max(pairsIndex, pair.modifyIndex)) }
+    mutating func restore(_ pair: KVPair) {
+        put(pair, index: max(pairsIndex, pair.modifyIndex))
+    }
 
     mutating func restoreTombstone(of key: KVKey, index: UInt64) {
         tombstones.insert(index, for: key)
@@ -78,7 +97,9 @@ struct KVTable {
 
     // MARK: Reading
 
-    func keys(heldBy session: String) -> [KVKey] { held[session.lowercased()]?.sorted() ?? [] }
+    func keys(heldBy session: String) -> [KVKey] {
+        held[session.lowercased()]?.sorted() ?? []
+    }
 
     /// Returns the keys with the sessions that hold them, sorted by session. Only some if there are more than `most`.
     func holders(upTo most: Int) -> [(key: KVKey, session: String)] {
@@ -103,7 +124,10 @@ struct KVTable {
     /// Returns the keys below a prefix. With a separator, each key is cut after the first separator behind the prefix,
     /// and duplicates are left out. Skipping the rest of such a group takes one step, even for a million keys.
     func keys(withPrefix prefix: KVKey, separator: [UInt8]) -> [KVKey] {
-        if separator.isEmpty { return pairs.entries(withPrefix: prefix).map(\.key) }
+        if separator.isEmpty {
+            return pairs.entries(withPrefix: prefix).map(\.key)
+        }
+
         var keys: [KVKey] = []
         var entries = pairs.makeIterator(from: .key(prefix))
         while let (key, _) = entries.next(), key.hasPrefix(prefix) {
@@ -111,21 +135,27 @@ struct KVTable {
                 keys.append(key)
                 continue
             }
+
             let group = key.prefix(end)
             keys.append(group)
             entries = pairs.makeIterator(from: .endOfPrefix(group))
         }
+
         return keys
     }
 
     /// Does the same for a sorted list of keys.
     static func names(of keys: [KVKey], behind prefix: KVKey, separator: [UInt8]) -> [KVKey] {
         guard !separator.isEmpty else { return keys }
+
         var names: [KVKey] = []
         for key in keys {
             let name = key.bytes.end(of: separator, from: prefix.bytes.count).map(key.prefix) ?? key
-            if names.last != name { names.append(name) }
+            if names.last != name {
+                names.append(name)
+            }
         }
+
         return names
     }
 }
@@ -146,18 +176,23 @@ extension KVTable: BinaryCodable {
     }
 }
 
-extension KVPair: Stamped { var stamp: UInt64 { modifyIndex } }
+extension KVPair: Stamped {
+    var stamp: UInt64 { modifyIndex }
+}
 
 extension [UInt8] {
     /// Returns the end of the first occurrence of `pattern` at or after `start`.
     fileprivate func end(of pattern: [UInt8], from start: Int) -> Int? {
         var position = start
         while position + pattern.count <= count {
-            if self[position] == pattern[0], self[position..<position + pattern.count].elementsEqual(pattern) {
+            if self[position] == pattern[0],
+                self[position..<position + pattern.count].elementsEqual(pattern)
+            {
                 return position + pattern.count
             }
             position += 1
         }
+
         return nil
     }
 }

@@ -11,7 +11,8 @@ extension Command {
             command.service.cut(to: release)
             command.checks.cut(to: release)
             return .register(command)
-        case .transaction(let operations): return .transaction(operations.map { $0.known(to: release) })
+        case .transaction(let operations):
+            return .transaction(operations.map { $0.known(to: release) })
         case .acl(var command):
             command.tokens.cut(to: release)
             command.roles.cut(to: release)
@@ -20,11 +21,22 @@ extension Command {
             return .acl(command)
         case .configEntry(let command):
             let entry = command.entry.known(to: release)
-            return .configEntry(ConfigEntryCommand(command.operation, entry, isConditional: command.isConditional))
+            return .configEntry(
+                ConfigEntryCommand(
+                    command.operation,
+                    entry,
+                    isConditional: command.isConditional
+                )
+            )
         case .intention(let command):
             let source = command.source.known(to: release)
             return .intention(
-                IntentionCommand(operation: command.operation, destination: command.destination, source: source))
+                IntentionCommand(
+                    operation: command.operation,
+                    destination: command.destination,
+                    source: source
+                )
+            )
         case .kv, .session, .deregister, .autopilot, .connect, .peering, .coordinates, .preparedQuery, .federation,
             .manualVIPs:
             return self
@@ -35,9 +47,12 @@ extension Command {
 extension TransactionOperation {
     fileprivate func known(to release: ConsulRelease) -> TransactionOperation {
         switch self {
-        case .service(let verb, let service, let node): .service(verb: verb, service.known(to: release), node: node)
-        case .check(let verb, let check): .check(verb: verb, check.known(to: release))
-        case .kv, .node: self
+        case .service(let verb, let service, let node):
+            .service(verb: verb, service.known(to: release), node: node)
+        case .check(let verb, let check):
+            .check(verb: verb, check.known(to: release))
+        case .kv, .node:
+            self
         }
     }
 }
@@ -46,21 +61,33 @@ extension StateSnapshot {
     /// Drops what a server of a release doesn't understand of a snapshot.
     mutating func cut(to release: ConsulRelease) {
         func cut<Record: GoValue>(_ table: inout RecordTable<Record>) {
-            for record in table.all { table.restore(record.known(to: release)) }
+            for record in table.all {
+                table.restore(record.known(to: release))
+            }
         }
+
         cut(&acl.tokens)
         cut(&acl.roles)
         cut(&acl.bindingRules)
         cut(&acl.authMethods)
-        for entry in configEntries.all { configEntries.restore(entry.known(to: release)) }
+
+        for entry in configEntries.all {
+            configEntries.restore(entry.known(to: release))
+        }
+
         // Most instances lose nothing, and stay shared with the snapshot.
         for (_, stored) in catalog.services {
             var record = stored.value
-            if record.service.cut(to: release) { catalog.put(record) }
+            if record.service.cut(to: release) {
+                catalog.put(record)
+            }
         }
+
         for (_, stored) in catalog.checks {
             var check = stored.value
-            if check.cut(to: release) { catalog.put(check) }
+            if check.cut(to: release) {
+                catalog.put(check)
+            }
         }
     }
 }
@@ -85,10 +112,14 @@ extension ConfigRecord {
 extension ConfigValue {
     fileprivate func known(to release: ConsulRelease) -> ConfigValue {
         switch self {
-        case .record(let record): .record(record.known(to: release))
-        case .list(let elements): .list(elements.map { $0.known(to: release) })
-        case .map(let map): .map(SortedMap(map.pairs.map { (key: $0.key, value: $0.value.known(to: release)) }))
-        default: self
+        case .record(let record):
+            .record(record.known(to: release))
+        case .list(let elements):
+            .list(elements.map { $0.known(to: release) })
+        case .map(let map):
+            .map(SortedMap(map.pairs.map { (key: $0.key, value: $0.value.known(to: release)) }))
+        default:
+            self
         }
     }
 }

@@ -17,7 +17,10 @@ final class StoredQuery: Keyed {
             template = nil
             return
         }
-        do { template = try QueryTemplate(query) } catch {
+
+        do {
+            template = try QueryTemplate(query)
+        } catch {
             throw StateRefusal("failed compiling template: " + error.message)
         }
     }
@@ -30,23 +33,33 @@ final class StoredQuery: Keyed {
             + (query.session.isEmpty ? [] : [CatalogKey.of("session", query.session, query.id)])
     }
 
-    func write(to writer: inout BinaryWriter) { writer.value(query) }
+    func write(to writer: inout BinaryWriter) {
+        writer.value(query)
+    }
 
     convenience init(from reader: inout BinaryReader) throws(FormatError) {
         let query = try reader.value(PreparedQuery.self)
-        do throws(StateRefusal) { try self.init(query) } catch { throw FormatError(error.message) }
+        do throws(StateRefusal) {
+            try self.init(query)
+        } catch {
+            throw FormatError(error.message)
+        }
     }
 }
 
 extension PreparedQueryTable {
     /// Returns the key for an ID. Throws Consul's error if the ID is invalid.
     static func key(id: String) throws(StateRefusal) -> KVKey {
-        do { return KVKey(try UUIDText.tableKey(id)) } catch {
+        do {
+            return KVKey(try UUIDText.tableKey(id))
+        } catch {
             throw StateRefusal("failed prepared query lookup: index error: " + error.message)
         }
     }
 
-    func get(_ id: String) throws(StateRefusal) -> PreparedQuery? { self[try Self.key(id: id)]?.query }
+    func get(_ id: String) throws(StateRefusal) -> PreparedQuery? {
+        self[try Self.key(id: id)]?.query
+    }
 
     func get(_ id: String, watch: inout WatchSet) throws(StateRefusal) -> PreparedQuery? {
         let found = try get(id)
@@ -59,7 +72,9 @@ extension PreparedQueryTable {
         return all.map(\.query)
     }
 
-    func named(_ name: String) -> PreparedQuery? { self[other: CatalogKey.of("name", name)]?.query }
+    func named(_ name: String) -> PreparedQuery? {
+        self[other: CatalogKey.of("name", name)]?.query
+    }
 
     /// The template without a name, which matches every name that nothing else matches.
     var namelessTemplate: PreparedQuery? { self[other: CatalogKey.of("template", "")]?.query }
@@ -73,10 +88,12 @@ extension PreparedQueryTable {
     /// Returns nil if nothing matches.
     func resolve(_ idOrName: String, segment: String) throws(StateRefusal) -> PreparedQuery? {
         guard !idOrName.isEmpty else { throw StateRefusal("Missing query ID") }
+
         if UUIDText.isValid(idOrName), let query = try get(idOrName) {
             guard query.isTemplate else { return query }
             throw StateRefusal("prepared query templates can only be resolved up by name, not by ID")
         }
+
         let found = self[other: CatalogKey.of("name", idOrName)] ?? longestTemplate(for: idOrName)
         return try found?.template?.render(idOrName, segment: segment) ?? found?.query
     }
@@ -85,7 +102,9 @@ extension PreparedQueryTable {
         let templates = CatalogKey.of("template").bytes
         var prefix = KVKey.folded(name).bytes[...]
         while true {
-            if let found = self[other: KVKey(templates + prefix + [0])] { return found }
+            if let found = self[other: KVKey(templates + prefix + [0])] {
+                return found
+            }
             guard prefix.popLast() != nil else { return nil }
         }
     }
@@ -99,18 +118,23 @@ extension StateStore {
             case .delete(let id): try deleteQuery(id, index: index)
             }
             return .done
-        } catch { return .refused(error.message) }
+        } catch {
+            return .refused(error.message)
+        }
     }
 
     private func set(_ query: PreparedQuery, index: UInt64) throws(StateRefusal) {
         guard !query.id.isEmpty else { throw StateRefusal("Missing query ID") }
+
         let existing = try tables.preparedQueries.get(query.id)
         var query = query
         query.indexes = RaftIndexes(create: existing?.indexes.create ?? index, modify: index)
         try requireUniqueName(query)
+
         if !query.session.isEmpty, tables.sessions[query.session] == nil {
             throw StateRefusal("invalid session \(GoQuote.quote(query.session))")
         }
+
         tables.preparedQueries.insert(try StoredQuery(query), index: index)
         touchQuery(query.id)
     }
@@ -118,14 +142,18 @@ extension StateStore {
     /// Throws if another query already uses the name as its name or ID. Only one template can have no name.
     private func requireUniqueName(_ query: PreparedQuery) throws(StateRefusal) {
         if !query.name.isEmpty {
-            if let other = tables.preparedQueries.named(query.name), !other.id.equalsIgnoringASCIICase(query.id) {
+            if let other = tables.preparedQueries.named(query.name),
+                !other.id.equalsIgnoringASCIICase(query.id)
+            {
                 throw StateRefusal("name '\(query.name)' aliases an existing query name")
             }
-        } else if query.isTemplate, let other = tables.preparedQueries.namelessTemplate,
+        } else if query.isTemplate,
+            let other = tables.preparedQueries.namelessTemplate,
             !other.id.equalsIgnoringASCIICase(query.id)
         {
             throw StateRefusal("a query template with an empty name already exists")
         }
+
         if UUIDText.isValid(query.name), try tables.preparedQueries.get(query.name) != nil {
             throw StateRefusal("name '\(query.name)' aliases an existing query ID")
         }
@@ -134,12 +162,18 @@ extension StateStore {
     private func deleteQuery(_ id: String, index: UInt64) throws(StateRefusal) {
         do throws(StateRefusal) {
             let key = try PreparedQueryTable.key(id: id)
-            if tables.preparedQueries.remove(key, index: index) != nil { touchQuery(id) }
-        } catch { throw StateRefusal("failed prepared query delete: " + error.message) }
+            if tables.preparedQueries.remove(key, index: index) != nil {
+                touchQuery(id)
+            }
+        } catch {
+            throw StateRefusal("failed prepared query delete: " + error.message)
+        }
     }
 
     func deleteQueries(ofSession session: String, index: UInt64) {
-        for query in tables.preparedQueries.queries(ofSession: session) { try? deleteQuery(query.id, index: index) }
+        for query in tables.preparedQueries.queries(ofSession: session) {
+            try? deleteQuery(query.id, index: index)
+        }
     }
 
     private func touchQuery(_ id: String) {
@@ -160,17 +194,24 @@ final class QueryTemplate: Sendable {
         guard query.template.type == PreparedQuery.namePrefixMatch else {
             throw StateRefusal("Bad Template.Type '\(query.template.type)'")
         }
+
         var trees: [String: HILTemplate] = [:]
         var service = query.service
         try service.mapTexts { (place, text) throws(StateRefusal) in
-            do throws(FormatError) { trees[place] = try HILParser.parse(text) } catch {
+            do throws(FormatError) {
+                trees[place] = try HILParser.parse(text)
+            } catch {
                 throw StateRefusal("Bad format '\(text)' in Service\(place): \(error.message)")
             }
             return text
         }
+
         do throws(FormatError) {
             regexp = query.template.regexp.isEmpty ? nil : try RegularExpression(query.template.regexp)
-        } catch { throw StateRefusal("Bad Regexp: " + error.message) }
+        } catch {
+            throw StateRefusal("Bad Regexp: " + error.message)
+        }
+
         self.query = query
         self.trees = trees
         _ = try render(query.name, segment: "")
@@ -181,19 +222,27 @@ final class QueryTemplate: Sendable {
         let matches = regexp?.firstMatch(in: name) ?? []
         var scope = HILScope()
         scope.variables = [
-            "name.full": name, "name.prefix": query.name, "name.suffix": suffix(of: name), "agent.segment": segment,
+            "name.full": name,
+            "name.prefix": query.name,
+            "name.suffix": suffix(of: name),
+            "agent.segment": segment,
         ]
+
         scope.functions = ["match": { matches.indices.contains(Int($0)) ? matches[Int($0)] : "" }]
         var rendered = query
         try rendered.service.mapTexts { [trees] (place, text) throws(StateRefusal) in
             guard let tree = trees[place] else { return text }
-            do throws(FormatError) { return try scope.evaluate(tree) } catch {
+            do throws(FormatError) {
+                return try scope.evaluate(tree)
+            } catch {
                 throw StateRefusal("Bad evaluation for '\(text)' in Service\(place): \(error.message)")
             }
         }
+
         if query.template.removesEmptyTags {
             rendered.service.tags = (rendered.service.tags ?? []).filter { !$0.isEmpty }
         }
+
         return rendered
     }
 

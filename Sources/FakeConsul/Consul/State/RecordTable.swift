@@ -8,7 +8,9 @@ protocol Keyed: BinaryCodable, Sendable {
     var otherKeys: [KVKey] { get }
 }
 
-extension Keyed { var otherKeys: [KVKey] { [] } }
+extension Keyed {
+    var otherKeys: [KVKey] { [] }
+}
 
 /// One of Consul's tables, with the index of its last change. Copies are free and don't see later changes.
 struct RecordTable<Record: Keyed> {
@@ -24,24 +26,37 @@ struct RecordTable<Record: Keyed> {
 
     subscript(other key: KVKey) -> Record? { recordsByOtherKey[key]?.value }
 
-    func watchedPrefix(of prefix: KVKey) -> KVKey { records.watchedPrefix(of: prefix) }
+    func watchedPrefix(of prefix: KVKey) -> KVKey {
+        records.watchedPrefix(of: prefix)
+    }
 
-    func all(withPrefix prefix: KVKey) -> [Record] { records.entries(withPrefix: prefix).map { $0.value.value } }
+    func all(withPrefix prefix: KVKey) -> [Record] {
+        records.entries(withPrefix: prefix).map { $0.value.value }
+    }
 
     func all(withOtherPrefix prefix: KVKey) -> [Record] {
         recordsByOtherKey.entries(withPrefix: prefix).map { $0.value.value }
     }
 
     /// Raises the index of the last change. It can be higher than those of all remaining records.
-    mutating func move(to index: UInt64) { self.index = max(self.index, index) }
+    mutating func move(to index: UInt64) {
+        self.index = max(self.index, index)
+    }
 
     /// Adds a record or replaces the one with the same key. Leaves the table's index unchanged.
     mutating func restore(_ record: Record) {
         let stored = Stored(record)
         let old = records.insert(stored, for: record.key)?.value.otherKeys ?? []
         let keys = record.otherKeys
-        if old != keys { for key in old { recordsByOtherKey[key] = nil } }
-        for key in keys { recordsByOtherKey[key] = stored }
+        if old != keys {
+            for key in old {
+                recordsByOtherKey[key] = nil
+            }
+        }
+
+        for key in keys {
+            recordsByOtherKey[key] = stored
+        }
     }
 
     mutating func insert(_ record: Record, index: UInt64) {
@@ -50,9 +65,12 @@ struct RecordTable<Record: Keyed> {
     }
 
     /// Returns the removed record, or nil if there is none. Then the index stays the same, too.
-    @discardableResult mutating func remove(_ key: KVKey, index: UInt64) -> Record? {
+    @discardableResult
+    mutating func remove(_ key: KVKey, index: UInt64) -> Record? {
         guard let record = records.remove(key)?.value else { return nil }
-        for key in record.otherKeys { recordsByOtherKey[key] = nil }
+        for key in record.otherKeys {
+            recordsByOtherKey[key] = nil
+        }
         move(to: index)
         return record
     }

@@ -9,7 +9,11 @@ struct ServiceSummaries {
     private var checks: [KVKey: [KVKey: HealthStatus]] = [:]
     private var hasMode: Set<KVKey> = []
 
-    init(of instances: [InstanceHealth] = []) { for instance in instances { add(instance) } }
+    init(of instances: [InstanceHealth] = []) {
+        for instance in instances {
+            add(instance)
+        }
+    }
 
     subscript(name: String) -> ServiceSummary? { byName[KVKey(name)] }
 
@@ -25,19 +29,31 @@ struct ServiceSummaries {
             summary.kind = service.kind
             summary.datacenter = instance.node.value.datacenter
             summary.instanceCount += 1
-            if service.connect.native { summary.isConnectNative = true }
+
+            if service.connect.native {
+                summary.isConnectNative = true
+            }
+
             summary.tags += service.tags ?? []
             if let source = service.meta?[ServiceSummary.externalSourceKey], !source.isEmpty {
                 Self.add(source, to: &summary.externalSources)
             }
         }
-        if service.kind == .connectProxy { addProxy(instance) }
+
+        if service.kind == .connectProxy {
+            addProxy(instance)
+        }
+
         note(instance.checks, of: Self.key(service.name, ofPeer: service.peerName))
     }
 
     /// Adds the addresses at which gateways offer a service, even if it has no instances.
     mutating func add(addresses: [String], of service: String) {
-        change(service) { summary in for address in addresses { Self.add(address, to: &summary.addresses) } }
+        change(service) { summary in
+            for address in addresses {
+                Self.add(address, to: &summary.addresses)
+            }
+        }
     }
 
     /// Adds a proxy's checks to the service that it represents. The service counts as transparent if all its proxies
@@ -50,7 +66,11 @@ struct ServiceSummaries {
         let isTransparent = proxy.service.isTransparentProxy
         let isFirst = hasMode.insert(key).inserted
         change(name, ofPeer: proxy.service.peerName) { summary in
-            if !isTransparent { summary.isTransparent = false } else if isFirst { summary.isTransparent = true }
+            if !isTransparent {
+                summary.isTransparent = false
+            } else if isFirst {
+                summary.isTransparent = true
+            }
         }
     }
 
@@ -61,24 +81,33 @@ struct ServiceSummaries {
         }
     }
 
-    private mutating func change(_ name: String, ofPeer peer: String = "", _ change: (inout ServiceSummary) -> Void) {
+    private mutating func change(
+        _ name: String,
+        ofPeer peer: String = "",
+        _ change: (inout ServiceSummary) -> Void
+    ) {
         var fresh = ServiceSummary(name: name)
         fresh.peerName = peer
         change(&byName[Self.key(name, ofPeer: peer), default: fresh])
     }
 
     private static func add(_ text: String, to list: inout [String]) {
-        if !list.contains(where: { $0.hasSameBytes(as: text) }) { list.append(text) }
+        if !list.contains(where: { $0.hasSameBytes(as: text) }) {
+            list.append(text)
+        }
     }
 
     /// Returns the summaries, sorted by service. `withoutSidecars` leaves out proxies, mesh gateways and terminating
     /// gateways.
     func sorted(withoutSidecars: Bool = false) -> [ServiceSummary] {
         let shown: [ServiceKind] = [.typical, .ingressGateway, .apiGateway]
-        return byName.sorted { $0.key < $1.key }.compactMap { key, summary in
-            guard !withoutSidecars || shown.contains(summary.kind) else { return nil }
-            return finished(summary, key)
-        }
+        return
+            byName
+            .sorted { $0.key < $1.key }
+            .compactMap { key, summary in
+                guard !withoutSidecars || shown.contains(summary.kind) else { return nil }
+                return finished(summary, key)
+            }
     }
 
     private func finished(_ summary: ServiceSummary, _ key: KVKey) -> ServiceSummary {
@@ -93,11 +122,15 @@ struct ServiceSummaries {
     }
 }
 
-extension NodeService { var isTransparentProxy: Bool { proxy.mode.hasSameBytes(as: "transparent") } }
+extension NodeService {
+    var isTransparentProxy: Bool { proxy.mode.hasSameBytes(as: "transparent") }
+}
 
 extension CatalogKey {
     /// Returns a case-sensitive key: the names, each followed by a zero byte.
-    static func exact(_ parts: String...) -> KVKey { KVKey(parts.flatMap { Array($0.utf8) + [0] }) }
+    static func exact(_ parts: String...) -> KVKey {
+        KVKey(parts.flatMap { Array($0.utf8) + [0] })
+    }
 }
 
 extension StateStore {
@@ -110,6 +143,7 @@ extension StateStore {
             index = max(index, found.index)
             return found.value
         }
+
         return (own.value, imported, index)
     }
 
@@ -121,9 +155,11 @@ extension StateStore {
             all.value = catalog(ofPeer: peer, watch: &watch).allInstances(watch: &watch).value
             return all
         }
+
         for peering in tables.peerings.list(watch: &watch) {
             all.value += catalog(ofPeer: peering.name, watch: &watch).allInstances(watch: &watch).value
         }
+
         all.index = max(all.index, tables.peerings.index)
         return all
     }
@@ -131,7 +167,9 @@ extension StateStore {
 
 extension Catalog {
     func nodeInfos(watch: inout WatchSet) -> CatalogResult<[NodeInfo]> {
-        for table in [WatchKey.Table.nodes, .services, .checks] { watch.insert(.table(table)) }
+        for table in [WatchKey.Table.nodes, .services, .checks] {
+            watch.insert(.table(table))
+        }
         return CatalogResult(index: newest, value: nodes.map { info(of: $0.value.value) })
     }
 
@@ -145,18 +183,26 @@ extension Catalog {
 
     private func info(of node: Node) -> NodeInfo {
         var info = NodeInfo(
-            node: node, services: services(onNode: node.name).map(\.value.service),
-            checks: checks(onNode: node.name).map(\.value))
+            node: node,
+            services: services(onNode: node.name).map(\.value.service),
+            checks: checks(onNode: node.name).map(\.value)
+        )
+
         // Servers publish their version in the metadata of the `consul` service.
         for service in info.services where service.id.hasSameBytes(as: "consul") {
-            if let version = service.meta?["version"], !version.isEmpty { info.add(version: version) }
+            if let version = service.meta?["version"], !version.isEmpty {
+                info.add(version: version)
+            }
         }
+
         return info
     }
 
     /// Returns all instances with their nodes and checks, sorted by node and ID (`ServiceDump`).
     func allInstances(watch: inout WatchSet) -> Health {
-        for table in [WatchKey.Table.nodes, .services, .checks] { watch.insert(.table(table)) }
+        for table in [WatchKey.Table.nodes, .services, .checks] {
+            watch.insert(.table(table))
+        }
         return Health(index: newest, value: health(of: services.map(\.value)))
     }
 }
@@ -164,19 +210,28 @@ extension Catalog {
 extension Authorizer {
     /// Removes the nodes, services and checks that the token may not read (`filterNodeDump`).
     func visible(_ all: [NodeInfo]) -> Visible<NodeInfo> {
-        if isUnrestricted { return Visible(elements: all, hidesSome: false) }
+        if isUnrestricted {
+            return Visible(elements: all, hidesSome: false)
+        }
+
         var hidesSome = false
         let seen = all.compactMap { info -> NodeInfo? in
             guard info.node.isVisible(to: self) else {
                 hidesSome = true
                 return nil
             }
+
             var rest = info
             rest.services.removeAll { !$0.isVisible(to: self) }
             rest.checks.removeAll { !mayRead(service: $0.serviceName, ofPeer: $0.peerName) }
-            if rest.services.count < info.services.count || rest.checks.count < info.checks.count { hidesSome = true }
+
+            if rest.services.count < info.services.count || rest.checks.count < info.checks.count {
+                hidesSome = true
+            }
+
             return rest
         }
+
         return Visible(elements: seen, hidesSome: hidesSome)
     }
 }

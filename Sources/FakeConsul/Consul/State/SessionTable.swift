@@ -6,7 +6,9 @@ typealias SessionTable = RecordTable<Session>
 extension Session: Keyed {
     var key: KVKey { .folded(id) }
 
-    var otherKeys: [KVKey] { [CatalogKey.of("node", node, id)] + checkIDs.map { CatalogKey.of("check", node, $0, id) } }
+    var otherKeys: [KVKey] {
+        [CatalogKey.of("node", node, id)] + checkIDs.map { CatalogKey.of("check", node, $0, id) }
+    }
 }
 
 extension SessionTable {
@@ -30,7 +32,9 @@ extension SessionTable {
         return found
     }
 
-    func onNode(_ node: String) -> [Session] { all(withOtherPrefix: CatalogKey.of("node", node)) }
+    func onNode(_ node: String) -> [Session] {
+        all(withOtherPrefix: CatalogKey.of("node", node))
+    }
 
     func dependents(ofCheck check: String, onNode node: String) -> [Session] {
         all(withOtherPrefix: CatalogKey.of("check", node, check))
@@ -42,7 +46,11 @@ extension StateStore {
     func apply(_ change: RecordChange<Session>, index: UInt64) -> CommandResult {
         switch change {
         case .set(let session):
-            do { try createSession(session, index: index) } catch { return .refused(error.message) }
+            do {
+                try createSession(session, index: index)
+            } catch {
+                return .refused(error.message)
+            }
             return .id(session.id)
         case .delete(let id):
             deleteSession(id, index: index)
@@ -52,18 +60,26 @@ extension StateStore {
 
     private func createSession(_ session: Session, index: UInt64) throws(StateRefusal) {
         guard !session.id.isEmpty else { throw StateRefusal("Missing session ID") }
-        guard catalog.node(named: session.node) != nil else { throw StateRefusal("Missing node registration") }
+        guard catalog.node(named: session.node) != nil else {
+            throw StateRefusal("Missing node registration")
+        }
+
         for check in session.checkIDs {
-            if check.isEmpty { throw StateRefusal("failed check lookup: \(StateRefusal.missingValue)") }
+            if check.isEmpty {
+                throw StateRefusal("failed check lookup: \(StateRefusal.missingValue)")
+            }
+
             guard let stored = catalog.check(check, onNode: session.node)?.value else {
                 throw StateRefusal("Missing check '\(check)' registration")
             }
+
             // A check that follows a session is critical until that session exists.
             let followsSession = stored.type == "session" && release.has(.checksFollowSessions)
             if stored.status == .critical && !followsSession {
                 throw StateRefusal("Check '\(check)' is in critical state")
             }
         }
+
         var session = session
         session.createIndex = index
         session.modifyIndex = index
@@ -78,9 +94,11 @@ extension StateStore {
         var ended = [id]
         while let id = ended.popLast() {
             guard let session = tables.sessions.remove(.folded(id), index: index) else { continue }
+
             touch(session)
             releaseKeys(from: session, index: index)
             deleteQueries(ofSession: session.id, index: index)
+
             for check in updateChecks(following: session, .critical, index: index) {
                 ended += tables.sessions.dependents(ofCheck: check.id, onNode: check.node).map(\.id)
             }
@@ -88,7 +106,9 @@ extension StateStore {
     }
 
     func invalidateSessions(onNode node: String, index: UInt64) {
-        for session in tables.sessions.onNode(node) { deleteSession(session.id, index: index) }
+        for session in tables.sessions.onNode(node) {
+            deleteSession(session.id, index: index)
+        }
     }
 
     /// Deletes the sessions that depend on a check that was deleted or became critical.

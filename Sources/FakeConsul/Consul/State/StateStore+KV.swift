@@ -5,22 +5,35 @@ extension StateStore {
     func apply(_ verb: String, _ pair: KVPair, index: UInt64) -> CommandResult {
         do throws(StateRefusal) {
             switch verb {
-            case "set": setPair(pair, index: index)
-            case "delete": deletePair(pair.key, index: index)
-            case "delete-tree": deleteTree(pair.key, index: index)
-            case "reap": kv.reapTombstones(upTo: pair.modifyIndex)
-            case "cas": return .accepted(compareAndSetPair(pair, index: index) != nil)
-            case "lock": return .accepted(try lockPair(pair, index: index) != nil)
-            case "unlock": return .accepted(try unlockPair(pair, index: index) != nil)
-            case "delete-cas": return .accepted(deletePair(pair.key, ifModifyIndexIs: pair.modifyIndex, index: index))
-            default: throw StateRefusal("unknown KV verb \(GoQuote.quote(verb))")
+            case "set":
+                setPair(pair, index: index)
+            case "delete":
+                deletePair(pair.key, index: index)
+            case "delete-tree":
+                deleteTree(pair.key, index: index)
+            case "reap":
+                kv.reapTombstones(upTo: pair.modifyIndex)
+            case "cas":
+                return .accepted(compareAndSetPair(pair, index: index) != nil)
+            case "lock":
+                return .accepted(try lockPair(pair, index: index) != nil)
+            case "unlock":
+                return .accepted(try unlockPair(pair, index: index) != nil)
+            case "delete-cas":
+                return .accepted(deletePair(pair.key, ifModifyIndexIs: pair.modifyIndex, index: index))
+            default:
+                throw StateRefusal("unknown KV verb \(GoQuote.quote(verb))")
             }
+
             return .done
-        } catch { return .refused(error.message) }
+        } catch {
+            return .refused(error.message)
+        }
     }
 
     /// Sets a pair. The session that holds the key keeps it. Returns the stored pair.
-    @discardableResult func setPair(_ pair: KVPair, index: UInt64) -> KVPair {
+    @discardableResult
+    func setPair(_ pair: KVPair, index: UInt64) -> KVPair {
         let existing = kv.pairs[pair.key]
         var pair = pair
         pair.session = existing?.session ?? ""
@@ -34,7 +47,11 @@ extension StateStore {
         return setPair(pair, index: index)
     }
 
-    func deletePair(_ key: KVKey, index: UInt64) { if kv.remove(key, index: index) != nil { touch(.kvKey(key)) } }
+    func deletePair(_ key: KVKey, index: UInt64) {
+        if kv.remove(key, index: index) != nil {
+            touch(.kvKey(key))
+        }
+    }
 
     /// Deletes a key if it has the expected modify index. Returns true if the key doesn't exist afterwards.
     func deletePair(_ key: KVKey, ifModifyIndexIs expected: UInt64, index: UInt64) -> Bool {
@@ -45,7 +62,9 @@ extension StateStore {
     }
 
     func deleteTree(_ prefix: KVKey, index: UInt64) {
-        for key in kv.removeAll(withPrefix: prefix, index: index) { touch(.kvKey(key)) }
+        for key in kv.removeAll(withPrefix: prefix, index: index) {
+            touch(.kvKey(key))
+        }
     }
 
     /// Sets a pair and acquires the key for the pair's session. Returns the stored pair, or nil if another session
@@ -55,9 +74,11 @@ extension StateStore {
         guard tables.sessions[pair.session] != nil else {
             throw StateRefusal("invalid session \(GoQuote.quote(pair.session))")
         }
+
         let existing = kv.pairs[pair.key]
         let holder = existing?.session ?? ""
         guard holder.isEmpty || holder == pair.session else { return nil }
+
         var pair = pair
         let acquired = existing?.lockIndex ?? 0
         pair.lockIndex = holder.isEmpty ? acquired &+ 1 : acquired
@@ -79,20 +100,28 @@ extension StateStore {
         let delay = min(session.lockDelay, Session.maxLockDelay)
         for key in kv.keys(heldBy: session.id) {
             switch session.behavior {
-            case .delete: deletePair(key, index: index)
+            case .delete:
+                deletePair(key, index: index)
             case .release:
                 guard let existing = kv.pairs[key] else { continue }
                 var pair = existing
                 pair.session = ""
                 write(pair, insteadOf: existing, index: index)
             }
-            if delay > .zero { kv.lockDelays.set(delay, for: key, at: tables.entryTime) }
+
+            if delay > .zero {
+                kv.lockDelays.set(delay, for: key, at: tables.entryTime)
+            }
         }
     }
 
     /// Writes a pair with its session and lock index. An unchanged pair keeps its modify index and wakes no reads.
-    @discardableResult private func write(_ pair: KVPair, insteadOf existing: KVPair?, index: UInt64) -> KVPair {
-        if let existing, existing.hasSameContent(as: pair) { return existing }
+    @discardableResult
+    private func write(_ pair: KVPair, insteadOf existing: KVPair?, index: UInt64) -> KVPair {
+        if let existing, existing.hasSameContent(as: pair) {
+            return existing
+        }
+
         var pair = pair
         pair.createIndex = existing?.createIndex ?? index
         pair.modifyIndex = index

@@ -58,10 +58,13 @@ extension StateStore {
         let before = tables
         var result = TransactionResult()
         for (place, operation) in operations.enumerated() {
-            do { result.items += try carryOut(operation, index: index) } catch {
+            do {
+                result.items += try carryOut(operation, index: index)
+            } catch {
                 result.failures.append(TransactionResult.Failure(operation: place, message: error.message))
             }
         }
+
         guard !result.failures.isEmpty else { return result }
         // Consul does not roll back lock-delays.
         let delays = kv.lockDelays
@@ -71,60 +74,89 @@ extension StateStore {
         return result
     }
 
-    private func carryOut(_ operation: TransactionOperation, index: UInt64) throws(StateRefusal) -> [TransactionResult
-        .Item]
-    {
+    private func carryOut(
+        _ operation: TransactionOperation,
+        index: UInt64
+    ) throws(StateRefusal) -> [TransactionResult.Item] {
         switch operation {
-        case .kv(let verb, let pair): try carryOut(verb, pair, index: index)
-        case .node(let verb, let node): try carryOut(verb, node, index: index).map { [.node($0)] } ?? []
+        case .kv(let verb, let pair):
+            try carryOut(verb, pair, index: index)
+        case .node(let verb, let node):
+            try carryOut(verb, node, index: index).map { [.node($0)] } ?? []
         case .service(let verb, let service, let node):
             try carryOut(verb, service, onNode: node, index: index).map { [.service($0)] } ?? []
-        case .check(let verb, let check): try carryOut(verb, check, index: index).map { [.check($0)] } ?? []
+        case .check(let verb, let check):
+            try carryOut(verb, check, index: index).map { [.check($0)] } ?? []
         }
     }
 
-    private func carryOut(_ verb: String, _ pair: KVPair, index: UInt64) throws(StateRefusal) -> [TransactionResult
-        .Item]
-    {
+    private func carryOut(
+        _ verb: String,
+        _ pair: KVPair,
+        index: UInt64
+    ) throws(StateRefusal) -> [TransactionResult.Item] {
         let key = GoQuote.quote(pair.key.text)
         switch verb {
         case "get":
-            guard let existing = kv.pairs[pair.key] else { throw StateRefusal("key \(key) doesn't exist") }
+            guard let existing = kv.pairs[pair.key] else {
+                throw StateRefusal("key \(key) doesn't exist")
+            }
             return [.kv(existing)]
-        case "get-or-empty": return [.kv(kv.pairs[pair.key] ?? pair.withoutValue)]
-        case "get-tree": return kv.pairs.entries(withPrefix: pair.key).map { .kv($0.value) }
-        case "delete": deletePair(pair.key, index: index)
-        case "delete-tree": deleteTree(pair.key, index: index)
+        case "get-or-empty":
+            return [.kv(kv.pairs[pair.key] ?? pair.withoutValue)]
+        case "get-tree":
+            return kv.pairs.entries(withPrefix: pair.key).map { .kv($0.value) }
+        case "delete":
+            deletePair(pair.key, index: index)
+        case "delete-tree":
+            deleteTree(pair.key, index: index)
         case "delete-cas":
             guard deletePair(pair.key, ifModifyIndexIs: pair.modifyIndex, index: index) else {
                 throw StateRefusal("failed to delete key \(key), index is stale")
             }
-        case "check-not-exists": if kv.pairs[pair.key] != nil { throw StateRefusal("key \(key) exists") }
+        case "check-not-exists":
+            if kv.pairs[pair.key] != nil {
+                throw StateRefusal("key \(key) exists")
+            }
         default:
             // Only reads return the value, to save space.
             return [.kv(try changeOrCheck(verb, pair, key, index: index).withoutValue)]
         }
+
         return []
     }
 
     /// Runs a verb that returns the pair as it is afterwards.
-    private func changeOrCheck(_ verb: String, _ pair: KVPair, _ key: String, index: UInt64) throws(StateRefusal)
-        -> KVPair
-    {
+    private func changeOrCheck(
+        _ verb: String,
+        _ pair: KVPair,
+        _ key: String,
+        index: UInt64
+    ) throws(StateRefusal) -> KVPair {
         switch verb {
-        case "set": return setPair(pair, index: index)
+        case "set":
+            return setPair(pair, index: index)
         case "cas":
-            if let set = compareAndSetPair(pair, index: index) { return set }
+            if let set = compareAndSetPair(pair, index: index) {
+                return set
+            }
             throw StateRefusal("failed to set key \(key), index is stale")
         case "lock":
-            if let locked = try lockPair(pair, index: index) { return locked }
+            if let locked = try lockPair(pair, index: index) {
+                return locked
+            }
             throw StateRefusal("failed to lock key \(key), lock is already held")
         case "unlock":
-            if let unlocked = try unlockPair(pair, index: index) { return unlocked }
+            if let unlocked = try unlockPair(pair, index: index) {
+                return unlocked
+            }
             throw StateRefusal("failed to unlock key \(key), lock isn't held, or is held by another session")
-        case "check-session": return try checkSession(of: pair, key)
-        case "check-index": return try checkIndex(of: pair, key)
-        default: throw StateRefusal("unknown KV verb \(GoQuote.quote(verb))")
+        case "check-session":
+            return try checkSession(of: pair, key)
+        case "check-index":
+            return try checkIndex(of: pair, key)
+        default:
+            throw StateRefusal("unknown KV verb \(GoQuote.quote(verb))")
         }
     }
 
@@ -132,7 +164,11 @@ extension StateStore {
         guard let existing = kv.pairs[pair.key] else {
             throw StateRefusal("failed to check session, key \(key) doesn't exist")
         }
-        if existing.session.utf8.elementsEqual(pair.session.utf8) { return existing }
+
+        if existing.session.utf8.elementsEqual(pair.session.utf8) {
+            return existing
+        }
+
         let sessions = "\(GoQuote.quote(existing.session)) != \(GoQuote.quote(pair.session))"
         throw StateRefusal("failed session check for key \(key), current session \(sessions)")
     }
@@ -141,7 +177,11 @@ extension StateStore {
         guard let existing = kv.pairs[pair.key] else {
             throw StateRefusal("failed to check index, key \(key) doesn't exist")
         }
-        if existing.modifyIndex == pair.modifyIndex { return existing }
+
+        if existing.modifyIndex == pair.modifyIndex {
+            return existing
+        }
+
         let indexes = "\(existing.modifyIndex) != \(pair.modifyIndex)"
         throw StateRefusal("failed index check for key \(key), current modify index \(indexes)")
     }
@@ -160,54 +200,90 @@ extension KVPair {
 extension StateStore {
     func carryOut(_ verb: String, _ node: Node, index: UInt64) throws(StateRefusal) -> Node? {
         if verb == "get" {
-            do throws(FormatError) { _ = try UUIDText.prefix(node.id) } catch {
+            do throws(FormatError) {
+                _ = try UUIDText.prefix(node.id)
+            } catch {
                 throw StateRefusal("node lookup by ID failed: index error: \(error.message)")
             }
         }
+
         return try carryOut(
-            verb, on: "Node", "node \(GoQuote.quote(node.name))",
-            stored: catalog.node(named: node.name)?.value.indexes.modify, expected: node.indexes.modify,
+            verb,
+            on: "Node",
+            "node \(GoQuote.quote(node.name))",
+            stored: catalog.node(named: node.name)?.value.indexes.modify,
+            expected: node.indexes.modify,
             // A node is looked up by ID if the client sent one, else by name.
-            read: { (node.id.isEmpty ? catalog.node(named: node.name) : catalog.node(id: node.id))?.value },
+            read: {
+                (node.id.isEmpty ? catalog.node(named: node.name) : catalog.node(id: node.id))?.value
+            },
             set: { () throws(StateRefusal) in try ensureNode(node, index: index) },
-            delete: { deleteNode(node.name, index: index) })
+            delete: { deleteNode(node.name, index: index) }
+        )
     }
 
-    func carryOut(_ verb: String, _ service: NodeService, onNode node: String, index: UInt64) throws(StateRefusal)
-        -> NodeService?
-    {
+    func carryOut(
+        _ verb: String,
+        _ service: NodeService,
+        onNode node: String,
+        index: UInt64
+    ) throws(StateRefusal) -> NodeService? {
         let read = { [self] in catalog.service(service.id, onNode: node)?.value.service }
         return try carryOut(
-            verb, on: "Service", "service \(GoQuote.quote(service.id)) on node \(GoQuote.quote(node))",
-            stored: read()?.indexes.modify, expected: service.indexes.modify, read: read,
+            verb,
+            on: "Service",
+            "service \(GoQuote.quote(service.id)) on node \(GoQuote.quote(node))",
+            stored: read()?.indexes.modify,
+            expected: service.indexes.modify,
+            read: read,
             set: { () throws(StateRefusal) in try ensureService(service, onNode: node, index: index) },
-            delete: { deleteService(service.id, onNode: node, index: index) })
+            delete: { deleteService(service.id, onNode: node, index: index) }
+        )
     }
 
-    func carryOut(_ verb: String, _ check: HealthCheck, index: UInt64) throws(StateRefusal) -> HealthCheck? {
+    func carryOut(
+        _ verb: String,
+        _ check: HealthCheck,
+        index: UInt64
+    ) throws(StateRefusal) -> HealthCheck? {
         if check.node.isEmpty || check.id.isEmpty, let lookup = Self.failedLookups[verb] {
             throw StateRefusal("\(lookup): \(StateRefusal.missingValue)")
         }
+
         let read = { [self] in catalog.check(check.id, onNode: check.node)?.value }
         return try carryOut(
-            verb, on: "Check", "check \(GoQuote.quote(check.id)) on node \(GoQuote.quote(check.node))",
-            stored: read()?.indexes.modify, expected: check.indexes.modify, read: read,
+            verb,
+            on: "Check",
+            "check \(GoQuote.quote(check.id)) on node \(GoQuote.quote(check.node))",
+            stored: read()?.indexes.modify,
+            expected: check.indexes.modify,
+            read: read,
             set: { () throws(StateRefusal) in try ensureCheck(check, index: index) },
-            delete: { deleteCheck(check.id, onNode: check.node, index: index) })
+            delete: { deleteCheck(check.id, onNode: check.node, index: index) }
+        )
     }
 
     /// How each verb's error begins if a check has no node or no ID.
     private static let failedLookups = [
-        "get": "failed check lookup", "set": "failed health check lookup", "cas": "failed check lookup",
-        "delete": "check lookup failed", "delete-cas": "check lookup failed: failed check lookup",
+        "get": "failed check lookup",
+        "set": "failed health check lookup",
+        "cas": "failed check lookup",
+        "delete": "check lookup failed",
+        "delete-cas": "check lookup failed: failed check lookup",
     ]
 
     /// - Parameters:
     ///   - stored: the record's modify index, or nil if there is no such record.
     ///   - expected: the modify index that the client expects. For `cas`, 0 means that there must be no record.
     private func carryOut<Record>(
-        _ verb: String, on kind: String, _ place: String, stored: UInt64?, expected: UInt64, read: () -> Record?,
-        set: () throws(StateRefusal) -> Void, delete: () -> Void
+        _ verb: String,
+        on kind: String,
+        _ place: String,
+        stored: UInt64?,
+        expected: UInt64,
+        read: () -> Record?,
+        set: () throws(StateRefusal) -> Void,
+        delete: () -> Void
     ) throws(StateRefusal) -> Record? {
         switch verb {
         case "get":
@@ -222,11 +298,13 @@ extension StateStore {
         case "set", "cas":
             try set()
             return read()
-        case "delete-cas" where stored != expected: throw StateRefusal("failed to delete \(place), index is stale")
+        case "delete-cas" where stored != expected:
+            throw StateRefusal("failed to delete \(place), index is stale")
         case "delete", "delete-cas":
             delete()
             return nil
-        default: throw StateRefusal("unknown \(kind) verb \(GoQuote.quote(verb))")
+        default:
+            throw StateRefusal("unknown \(kind) verb \(GoQuote.quote(verb))")
         }
     }
 }

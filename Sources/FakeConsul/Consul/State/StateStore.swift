@@ -16,7 +16,9 @@
     /// True until a snapshot replaces the state. A store that has applied all entries is equal to others that have.
     private(set) var isOriginal = true
 
-    init(_ release: ConsulRelease = .standard) { self.release = release }
+    init(_ release: ConsulRelease = .standard) {
+        self.release = release
+    }
 
     subscript<Table>(dynamicMember table: WritableKeyPath<StateSnapshot, Table>) -> Table {
         @inline(__always) _read { yield tables[keyPath: table] }
@@ -32,23 +34,38 @@
         precondition(index > tables.appliedIndex, "entry \(index) applied after \(tables.appliedIndex)")
         tables.appliedIndex = index
         tables.entryTime = time
+
         switch command.known(to: release) {
-        case .kv(let verb, let pair): return apply(verb, pair, index: index)
-        case .session(let change): return apply(change, index: index)
-        case .transaction(let operations): return .transaction(transact(operations, index: index))
-        case .register(let command): return apply(command, index: index)
-        case .deregister(let command): return apply(command, index: index)
+        case .kv(let verb, let pair):
+            return apply(verb, pair, index: index)
+        case .session(let change):
+            return apply(change, index: index)
+        case .transaction(let operations):
+            return .transaction(transact(operations, index: index))
+        case .register(let command):
+            return apply(command, index: index)
+        case .deregister(let command):
+            return apply(command, index: index)
         case .autopilot(let configuration, let isConditional):
             return apply(configuration, isConditional: isConditional, index: index)
-        case .acl(let command): return apply(command, index: index)
-        case .coordinates(let batch): return apply(coordinates: batch, index: index)
-        case .preparedQuery(let change): return apply(change, index: index)
-        case .federation(let changes): return apply(changes, index: index)
-        case .configEntry(let command): return apply(command, index: index)
-        case .connect(let commands): return apply(commands, index: index)
-        case .peering(let command): return apply(command, index: index)
-        case .intention(let command): return apply(command, index: index)
-        case .manualVIPs(let command): return apply(command, index: index)
+        case .acl(let command):
+            return apply(command, index: index)
+        case .coordinates(let batch):
+            return apply(coordinates: batch, index: index)
+        case .preparedQuery(let change):
+            return apply(change, index: index)
+        case .federation(let changes):
+            return apply(changes, index: index)
+        case .configEntry(let command):
+            return apply(command, index: index)
+        case .connect(let commands):
+            return apply(commands, index: index)
+        case .peering(let command):
+            return apply(command, index: index)
+        case .intention(let command):
+            return apply(command, index: index)
+        case .manualVIPs(let command):
+            return apply(command, index: index)
         }
     }
 
@@ -70,7 +87,8 @@
             let known = store.touched.count
             result = store.apply(command, index: index, at: time)
             tables = if case .kv = command { .kv(store.kv) } else { .all(store.tables) }
-            (release, touched) = (store.release, Array(store.touched[known...]))
+            release = store.release
+            touched = Array(store.touched[known...])
         }
     }
 
@@ -78,18 +96,29 @@
     func adopt(_ step: Step, index: UInt64, at time: Instant) -> CommandResult {
         step.touched.forEach(touch)
         switch step.tables {
-        case .kv(let kv): (tables.kv, tables.appliedIndex, tables.entryTime) = (kv, index, time)
+        case .kv(let kv):
+            tables.kv = kv
+            tables.appliedIndex = index
+            tables.entryTime = time
         case .all(let all):
             tables = all
             authorizers.forgetAll()
         }
+
         return step.result
     }
 
     /// `consul agent/consul/state/autopilot.go`.
-    private func apply(_ configuration: AutopilotConfiguration, isConditional: Bool, index: UInt64) -> CommandResult {
+    private func apply(
+        _ configuration: AutopilotConfiguration,
+        isConditional: Bool,
+        index: UInt64
+    ) -> CommandResult {
         let existing = tables.autopilot
-        if isConditional, existing?.modifyIndex != configuration.modifyIndex { return .accepted(false) }
+        if isConditional, existing?.modifyIndex != configuration.modifyIndex {
+            return .accepted(false)
+        }
+
         tables.autopilot = configuration
         tables.autopilot?.createIndex = existing?.createIndex ?? index
         tables.autopilot?.modifyIndex = index
@@ -120,7 +149,9 @@
     }
 
     /// Returns the keys touched since the last call, in order. They can repeat.
-    func takeTouched() -> [WatchKey] { touched.takeAll() }
+    func takeTouched() -> [WatchKey] {
+        touched.takeAll()
+    }
 }
 
 /// The tables that reads use most. Debug builds copy what a key path leads to.
@@ -129,14 +160,17 @@ extension StateStore {
         @inline(__always) _read { yield tables.kv }
         @inline(__always) _modify { yield &tables.kv }
     }
+
     var catalog: Catalog {
         @inline(__always) _read { yield tables.catalog }
         @inline(__always) _modify { yield &tables.catalog }
     }
+
     var acl: ACLTables {
         @inline(__always) _read { yield tables.acl }
         @inline(__always) _modify { yield &tables.acl }
     }
+
     var configEntries: ConfigEntryTable {
         @inline(__always) _read { yield tables.configEntries }
         @inline(__always) _modify { yield &tables.configEntries }
@@ -222,7 +256,13 @@ struct WatchSet: Sendable {
     /// False for reads that don't block. They don't need to record keys.
     let isRecording: Bool
 
-    init(isRecording: Bool = true) { self.isRecording = isRecording }
+    init(isRecording: Bool = true) {
+        self.isRecording = isRecording
+    }
 
-    @inline(__always) mutating func insert(_ key: @autoclosure () -> WatchKey) { if isRecording { keys.append(key()) } }
+    @inline(__always) mutating func insert(_ key: @autoclosure () -> WatchKey) {
+        if isRecording {
+            keys.append(key())
+        }
+    }
 }

@@ -16,8 +16,10 @@ final class AutoTLS {
     /// Starts the work if the agent's configuration asks for it.
     static func start(of agent: Agent, in cluster: Cluster) {
         guard agent.configuration.isGivenCertificates else { return }
+
         let work = AutoTLS(of: agent, in: cluster)
         agent.autoTLS = work
+
         // An agent that resumes from a checkpoint gets its certificate back first.
         cluster.later(.zero, at: agent) { [unowned work] in
             work.adoptCertificate()
@@ -36,17 +38,23 @@ final class AutoTLS {
         let isAutoConfig = configuration.autoConfig.isEnabled
         var options = QueryOptions()
         options.datacenter = agent.identity.datacenter
+
         // With `auto_config`, the intro token authorizes the request, and the servers create the agent's ACL token.
         options.token = isAutoConfig ? cluster.simulationToken : agent.tokens.agentOrUser
         var names = AlternativeNames(
-            dnsNames: ["localhost"], ipAddresses: ["127.0.0.1", "::1"].compactMap { IPAddress($0) })
+            dnsNames: ["localhost"],
+            ipAddresses: ["127.0.0.1", "::1"].compactMap { IPAddress($0) }
+        )
+
         names.dnsNames += isAutoConfig ? configuration.autoConfig.dnsSANs : configuration.autoEncrypt.dnsSAN
         names.ipAddresses += isAutoConfig ? configuration.autoConfig.ipSANs : configuration.autoEncrypt.ipSAN
         let request = LeafRequest(service: agent.identity.nodeName, options: options)
         request.agentNames = names
+
         if agent.autoTLSCertificate == nil {
             request.checkServer = isAutoConfig ? Self.checkAutoConfig : Self.checkAutoEncrypt
         }
+
         return request
     }
 
@@ -61,16 +69,23 @@ final class AutoTLS {
     }
 
     private func adoptCertificate() {
-        guard let chain = agent.autoTLSCertificate?.chain, let leaf = try? Certificate(pem: chain),
-            let uri = leaf.alternativeNames.uris.first, let id = try? SpiffeID(uri: uri)
-        else { return }
+        guard let chain = agent.autoTLSCertificate?.chain,
+            let leaf = try? Certificate(pem: chain),
+            let uri = leaf.alternativeNames.uris.first,
+            let id = try? SpiffeID(uri: uri)
+        else {
+            return
+        }
+
         leaves.adopt(IssuedCertificate(leaf, id: id, chain: []), for: request.key)
     }
 
     /// Waits until the agent has joined. Consul calls the addresses of `retry_join` directly, so this is no failure.
     private func awaitServer(pause: Duration) {
         guard agent.servers.isEmpty else { return refresh() }
-        cluster.later(pause, at: agent) { [unowned self] in awaitServer(pause: min(pause * 2, .milliseconds(500))) }
+        cluster.later(pause, at: agent) { [unowned self] in
+            awaitServer(pause: min(pause * 2, .milliseconds(500)))
+        }
     }
 
     private func refresh() {
@@ -81,16 +96,28 @@ final class AutoTLS {
     }
 
     private func refreshed(_ entry: LeafCertificates.Entry?) {
-        if let error = entry?.lastError { return failed(error) }
+        if let error = entry?.lastError {
+            return failed(error)
+        }
+
         failures = 0
         if let issued = entry?.certificate, issued.index != usedIndex {
             usedIndex = issued.index
             if agent.autoTLSCertificate == nil, agent.configuration.autoEncrypt.tls {
-                cluster.log(.info, AgentLog.Line("agent.auto_config", "automatically upgraded to TLS"), of: agent)
+                cluster.log(
+                    .info,
+                    AgentLog.Line("agent.auto_config", "automatically upgraded to TLS"),
+                    of: agent
+                )
             }
+
             agent.autoTLSCertificate = AutoTLSCertificate(
-                chain: issued.certPEM, key: issued.privateKeyPEM, roots: leaves.roots.map(\.rootCert).joined())
+                chain: issued.certPEM,
+                key: issued.privateKeyPEM,
+                roots: leaves.roots.map(\.rootCert).joined()
+            )
         }
+
         // The pause keeps a certificate that is always due, or a rate limit, from stopping the clock.
         cluster.later(.seconds(1), at: agent) { [unowned self] in refresh() }
     }
@@ -99,7 +126,12 @@ final class AutoTLS {
     private func failed(_ error: ConsulError) {
         let method = agent.configuration.autoConfig.isEnabled ? "AutoConfig.InitialConfiguration" : "AutoEncrypt.Sign"
         let message = agent.autoTLSCertificate == nil ? "\(method) RPC failed" : "error in handling cache update event"
-        cluster.log(.error, AgentLog.Line("agent.auto_config", message, ["error": error.message]), of: agent)
+        cluster.log(
+            .error,
+            AgentLog.Line("agent.auto_config", message, ["error": error.message]),
+            of: agent
+        )
+
         failures += 1
         let pause = failures == 1 ? .zero : min(.seconds(1 << min(failures - 2, 10)), Self.maxPause)
         let jitter = pause > .zero ? cluster.random.leaves.duration(upTo: pause / 4) : .zero

@@ -9,8 +9,10 @@ extension CertificateAuthority {
     func followPrimary() {
         primary.readRoots(beyond: 0) { [unowned self] outcome in
             switch outcome {
-            case .failure(let error): initializationFailed("failed to get CA roots from primary DC: \(error.message)")
-            case .success(let (roots, index)): adopt(roots, index: index)
+            case .failure(let error):
+                initializationFailed("failed to get CA roots from primary DC: \(error.message)")
+            case .success(let (roots, index)):
+                adopt(roots, index: index)
             }
         }
     }
@@ -20,18 +22,22 @@ extension CertificateAuthority {
         guard let root = roots.active else {
             return initializationFailed("primary datacenter does not have an active root CA for Connect")
         }
+
         var steps: [ConnectCommand] = []
         var configuration = initialConfiguration ?? connect.configuration ?? CAConfiguration()
         configuration.clusterID = String(roots.trustDomain.split(separator: ".").first ?? "")
+
         if connect.configuration?.clusterID != configuration.clusterID {
             steps.append(.setConfiguration(configuration))
         }
+
         do throws(CryptoError) {
             let provider = try ConsulCAProvider(configuration, isPrimary: false)
             let state = connect.providerState(provider.id)
             if let state, !state.intermediateCert.isEmpty, connect.activeRoot?.id == root.id {
                 return finishAdoption(steps, index: index)
             }
+
             let number = leader.random.next()
             var random = leader.random.fork("intermediate \(number)")
             let (asking, request) = try provider.intermediateRequest(state ?? CAProviderState(id: provider.id), &random)
@@ -39,17 +45,25 @@ extension CertificateAuthority {
                 do throws(CryptoError) {
                     let more = try intermediateSteps(outcome, asking, root, provider)
                     finishAdoption(steps + more, index: index)
-                } catch { initializationFailed(error.message) }
+                } catch {
+                    initializationFailed(error.message)
+                }
             }
-        } catch { initializationFailed("error configuring provider: \(error.message)") }
+        } catch {
+            initializationFailed("error configuring provider: \(error.message)")
+        }
     }
 
     private func intermediateSteps(
-        _ outcome: Result<String, ConsulError>, _ asking: CAProviderState, _ root: CARoot, _ provider: ConsulCAProvider
+        _ outcome: Result<String, ConsulError>,
+        _ asking: CAProviderState,
+        _ root: CARoot,
+        _ provider: ConsulCAProvider
     ) throws(CryptoError) -> [ConnectCommand] {
         guard case .success(let pem) = outcome else {
             throw CryptoError("primary datacenter refused to sign our intermediate CA certificate")
         }
+
         let state = try provider.settingIntermediate(pem, root: root.rootCert, of: asking)
         var active = root
         active.intermediateCerts = (root.intermediateCerts ?? []) + [pem]
@@ -62,7 +76,9 @@ extension CertificateAuthority {
     private func finishAdoption(_ steps: [ConnectCommand], index: UInt64) {
         finishInitialization(steps)
         primary.readRoots(beyond: index) { [unowned self] outcome in
-            if case .success(let (roots, next)) = outcome, next > index { return adopt(roots, index: next) }
+            if case .success(let (roots, next)) = outcome, next > index {
+                return adopt(roots, index: next)
+            }
             leader.later(Self.retryDelay) { [unowned self] in finishAdoption([], index: index) }
         }
     }
@@ -73,8 +89,10 @@ extension CertificateAuthority {
         guard connect.providerState(provider.id) != nil else {
             throw CryptoError(
                 "Error updating secondary datacenter CA config: primary datacenter does not have an active root CA "
-                    + "for Connect")
+                    + "for Connect"
+            )
         }
+
         return [.setConfiguration(next)]
     }
 }

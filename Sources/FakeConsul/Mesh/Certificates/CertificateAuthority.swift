@@ -36,7 +36,10 @@ final class CertificateAuthority: LeaderDuty {
 
     var connect: ConnectTable { leader.store.connect }
 
-    func propose(_ steps: [ConnectCommand], then proceed: @escaping Completion<CommandResult> = { _ in }) {
+    func propose(
+        _ steps: [ConnectCommand],
+        then proceed: @escaping Completion<CommandResult> = { _ in }
+    ) {
         leader.propose(.connect(steps), then: proceed)
     }
 
@@ -44,24 +47,41 @@ final class CertificateAuthority: LeaderDuty {
 
     func begin() {
         guard leader.configuration.connect.isEnabled else { return }
+
         phase = .initializing
-        if leader.isInPrimaryDatacenter { createRoot() } else { followPrimary() }
+        if leader.isInPrimaryDatacenter {
+            createRoot()
+        } else {
+            followPrimary()
+        }
     }
 
-    func end() { if let pruning { leader.cancel(pruning) } }
+    func end() {
+        if let pruning {
+            leader.cancel(pruning)
+        }
+    }
 
     private func createRoot() {
         var steps: [ConnectCommand] = []
         var configuration = connect.configuration ?? CAConfiguration()
         if var initial = initialConfiguration {
-            if initial.clusterID.isEmpty { initial.clusterID = leader.random.uuid() }
+            if initial.clusterID.isEmpty {
+                initial.clusterID = leader.random.uuid()
+            }
             configuration = initial
             steps.append(.setConfiguration(initial))
         }
-        do throws(CryptoError) { steps += try rootSteps(configuration) } catch {
-            if !steps.isEmpty { propose(steps) }
+
+        do throws(CryptoError) {
+            steps += try rootSteps(configuration)
+        } catch {
+            if !steps.isEmpty {
+                propose(steps)
+            }
             return initializationFailed(error.message)
         }
+
         finishInitialization(steps)
     }
 
@@ -72,9 +92,13 @@ final class CertificateAuthority: LeaderDuty {
             return CAConfiguration(provider: settings.caProvider, settings: settings.caConfig)
         }
         guard configuration["IntermediateCertTTL"] == nil else { return nil }
+
         // An older version stored it without this setting.
         var members: [(name: String, value: JSONValue)] = []
-        if case .object(let known) = configuration.config { members = known }
+        if case .object(let known) = configuration.config {
+            members = known
+        }
+
         members.append((name: "IntermediateCertTTL", value: .string("8760h0m0s")))
         configuration.config = .canonicalObject(members)
         return configuration
@@ -85,19 +109,26 @@ final class CertificateAuthority: LeaderDuty {
         let provider = try ConsulCAProvider(configuration, isPrimary: true)
         var steps: [ConnectCommand] = []
         let state = try state(of: provider, adding: &steps)
-        let root = try CARoot(pem: state.rootCert, provider: configuration.provider, clusterID: configuration.clusterID)
+        let root = try CARoot(
+            pem: state.rootCert,
+            provider: configuration.provider,
+            clusterID: configuration.clusterID
+        )
+
         guard let active = connect.activeRoot else {
             return steps + [.setRoots(connect.roots + [root], expectedIndex: connect.rootsIndex)]
         }
         guard active.id == root.id else {
             throw CryptoError("stored CA root \(GoQuote.quote(root.id)) is not the active root (\(active.id))")
         }
+
         return steps
     }
 
     /// Writes the steps to the log. The authority is ready once they are applied.
     func finishInitialization(_ steps: [ConnectCommand]) {
         guard !steps.isEmpty else { return initialized() }
+
         propose(steps) { [unowned self] outcome in
             switch outcome {
             case .success: initialized()
@@ -113,7 +144,13 @@ final class CertificateAuthority: LeaderDuty {
         let kind = leader.isInPrimaryDatacenter ? "primary" : "secondary"
         leader.log(
             .info,
-            AgentLog.Line("connect.ca", "initialized \(kind) datacenter CA with provider", ["provider": provider]))
+            AgentLog.Line(
+                "connect.ca",
+                "initialized \(kind) datacenter CA with provider",
+                ["provider": provider]
+            )
+        )
+
         schedulePruning()
     }
 
@@ -122,28 +159,48 @@ final class CertificateAuthority: LeaderDuty {
         phase = .uninitialized
         let pause = Duration.seconds(1 << min(failures, 8))
         failures += 1
-        let line = AgentLog.Line("agent.server.connect", "Failed to initialize Connect CA", ["error": message])
+        let line = AgentLog.Line(
+            "agent.server.connect",
+            "Failed to initialize Connect CA",
+            ["error": message]
+        )
+
         leader.log(.error, line)
-        leader.later(pause) { [unowned self] in if phase == .uninitialized { begin() } }
+        leader.later(pause) { [unowned self] in
+            if phase == .uninitialized {
+                begin()
+            }
+        }
     }
 
     // MARK: The provider
 
     /// Returns a provider's state. Creates a root if there is none.
-    private func state(of provider: ConsulCAProvider, adding steps: inout [ConnectCommand]) throws(CryptoError)
-        -> CAProviderState
-    {
+    private func state(
+        of provider: ConsulCAProvider,
+        adding steps: inout [ConnectCommand]
+    ) throws(CryptoError) -> CAProviderState {
         let known = connect.providerState(provider.id)
-        if let known, !known.rootCert.isEmpty { return known }
+        if let known, !known.rootCert.isEmpty {
+            return known
+        }
+
         let serial = takeSerial()
         let number = leader.random.next()
         var random = leader.random.fork("authority \(number)")
         do throws(CryptoError) {
             let state = try provider.generateRoot(
-                known ?? CAProviderState(id: provider.id), serial: serial, at: leader.clock.seconds, &random)
+                known ?? CAProviderState(id: provider.id),
+                serial: serial,
+                at: leader.clock.seconds,
+                &random
+            )
+
             steps += [.useSerial(serial), .setProviderState(state)]
             return state
-        } catch { throw CryptoError("error generating CA root certificate: \(error.message)") }
+        } catch {
+            throw CryptoError("error generating CA root certificate: \(error.message)")
+        }
     }
 
     /// Returns a serial number that was never used. The first follows the log's index, as in Consul.
@@ -167,8 +224,10 @@ final class CertificateAuthority: LeaderDuty {
     // MARK: Changes of the configuration
 
     /// Returns the steps to change the configuration, which may bring a new root (`CAManager UpdateConfiguration`).
-    func prepareUpdate(to next: CAConfiguration, from current: CAConfiguration) throws(CryptoError) -> [ConnectCommand]
-    {
+    func prepareUpdate(
+        to next: CAConfiguration,
+        from current: CAConfiguration
+    ) throws(CryptoError) -> [ConnectCommand] {
         let steps =
             leader.isInPrimaryDatacenter ? try primaryUpdate(to: next, from: current) : try secondaryUpdate(to: next)
         phase = .reconfiguring
@@ -181,41 +240,59 @@ final class CertificateAuthority: LeaderDuty {
         schedulePruning()
     }
 
-    private func primaryUpdate(to next: CAConfiguration, from current: CAConfiguration) throws(CryptoError)
-        -> [ConnectCommand]
-    {
+    private func primaryUpdate(
+        to next: CAConfiguration,
+        from current: CAConfiguration
+    ) throws(CryptoError) -> [ConnectCommand] {
         let provider = try ConsulCAProvider(next, isPrimary: true, leader.identity.release)
         var steps: [ConnectCommand] = []
         let state = try state(of: provider, adding: &steps)
         var root = try CARoot(pem: state.rootCert, provider: next.provider, clusterID: next.clusterID)
         guard let active = connect.activeRoot, active.id != root.id else {
-            if connect.activeRoot == nil { steps.append(.setRoots([root], expectedIndex: connect.rootsIndex)) }
+            if connect.activeRoot == nil {
+                steps.append(.setRoots([root], expectedIndex: connect.rootsIndex))
+            }
             return steps + [.setConfiguration(next)]
         }
+
         let old = try ConsulCAProvider(current, isPrimary: true)
         if !next.forceWithoutCrossSigning {
             root.intermediateCerts = [try crossSign(root, by: old, adding: &steps).pem]
         }
+
         let roots = connect.roots(replacedBy: root, at: leader.clock)
         steps += [.setRoots(roots, expectedIndex: connect.rootsIndex), .setConfiguration(next)]
-        if old.id != provider.id { steps.append(.deleteProviderState(id: old.id)) }
+
+        if old.id != provider.id {
+            steps.append(.deleteProviderState(id: old.id))
+        }
+
         return steps
     }
 
     /// Returns the new root, signed by the old one. Clients that only know the old root then trust leaves of the new
     /// one.
-    private func crossSign(_ root: CARoot, by old: ConsulCAProvider, adding steps: inout [ConnectCommand])
-        throws(CryptoError) -> Certificate
-    {
+    private func crossSign(
+        _ root: CARoot,
+        by old: ConsulCAProvider,
+        adding steps: inout [ConnectCommand]
+    ) throws(CryptoError) -> Certificate {
         guard !old.settings.disablesCrossSigning else {
             throw CryptoError(
                 "The current CA Provider does not support cross-signing. You can try again with "
-                    + "ForceWithoutCrossSigningSet but this may cause disruption - see documentation for more.")
+                    + "ForceWithoutCrossSigningSet but this may cause disruption - see documentation for more."
+            )
         }
         guard let state = connect.providerState(old.id) else { throw ConsulCAProvider.notInitialized }
+
         let serial = takeSerial()
         steps.append(.useSerial(serial))
-        return try old.crossSign(Certificate(pem: root.rootCert), by: state, serial: serial, at: leader.clock.seconds)
+        return try old.crossSign(
+            Certificate(pem: root.rootCert),
+            by: state,
+            serial: serial,
+            at: leader.clock.seconds
+        )
     }
 
     // MARK: Old roots
@@ -223,6 +300,7 @@ final class CertificateAuthority: LeaderDuty {
     /// Schedules a pruning at the next full hour of the leadership, if any root was rotated out.
     private func schedulePruning() {
         guard pruning == nil, connect.roots.contains(where: { $0.rotatedOutAt != nil }) else { return }
+
         let served = (leader.now - leader.since).nanoseconds
         let interval = Self.pruneInterval.nanoseconds
         pruning = leader.later(.nanoseconds(interval - served % interval)) { [unowned self] in
@@ -242,4 +320,6 @@ final class CertificateAuthority: LeaderDuty {
     }
 }
 
-extension Agent { var authority: CertificateAuthority? { server?.leadership?.duty() } }
+extension Agent {
+    var authority: CertificateAuthority? { server?.leadership?.duty() }
+}

@@ -6,7 +6,8 @@ enum ConnectCAEndpoint: Endpoint {
     static let routes = [
         Route("/v1/connect/ca/roots", (.get, roots)),
         Route("/v1/connect/ca/configuration", (.get, configuration), (.put, configure)),
-        Route("/v1/agent/connect/ca/roots", (.get, agentRoots)), Route("/v1/agent/connect/ca/leaf/", (.get, leaf)),
+        Route("/v1/agent/connect/ca/roots", (.get, agentRoots)),
+        Route("/v1/agent/connect/ca/leaf/", (.get, leaf)),
     ]
 
     private static func roots(_ call: Call) throws(ConsulError) -> Operation {
@@ -14,10 +15,16 @@ enum ConnectCAEndpoint: Endpoint {
         guard let asPEM = try? GoNumber.bool(call.nonEmpty(call.query["pem"]) ?? "false") else {
             throw .badRequest("The 'pem' query parameter must be a boolean value")
         }
+
         return .read(Read(options: options, stampsErrors: true)) { (view) throws(ConsulError) in
             let (roots, index) = try view.trustedRoots()
             guard asPEM else { return .json(roots, index: index) }
-            let body = Reply.Body.bytes(Array(roots.pem.utf8), contentType: "application/pem-certificate-chain")
+
+            let body = Reply.Body.bytes(
+                Array(roots.pem.utf8),
+                contentType: "application/pem-certificate-chain"
+            )
+
             return Reply(body: body, index: index).with(.late)
         }
     }
@@ -26,12 +33,17 @@ enum ConnectCAEndpoint: Endpoint {
         let asked = try call.queryOptions()
         try call.refuseWithoutConnect()
         let options = QueryOptions(
-            datacenter: asked.datacenter, token: asked.token,
-            consistency: asked.consistency == .stale ? .stale : .default)
+            datacenter: asked.datacenter,
+            token: asked.token,
+            consistency: asked.consistency == .stale ? .stale : .default
+        )
+
         return .read(Read(options: options, isPlain: true)) { (view) throws(ConsulError) in
             guard view.agent.configuration.connect.isEnabled else { throw .connectNotEnabled }
             try view.authorizer().require(.write, .operator)
-            guard let configuration = view.store.connect.configuration else { throw .authorityNotInitialized }
+            guard let configuration = view.store.connect.configuration else {
+                throw .authorityNotInitialized
+            }
             return .json(configuration)
         }
     }
@@ -42,10 +54,17 @@ enum ConnectCAEndpoint: Endpoint {
         let agent = call.agent
         return .write(Write(datacenter: call.datacenter, token: call.token)) { (view) throws(ConsulError) in
             guard view.agent.configuration.connect.isEnabled else { throw .connectNotEnabled }
+
             try view.authorizer().require(.write, .operator)
-            do throws(ConsulError) { return try view.updateAuthority(asked) } catch {
+            do throws(ConsulError) {
+                return try view.updateAuthority(asked)
+            } catch {
                 // Consul only recognizes this error if the agent itself is the leader.
-                guard error.message == "CA Provider State is read-only", view.agent === agent else { throw error }
+                guard error.message == "CA Provider State is read-only",
+                    view.agent === agent
+                else {
+                    throw error
+                }
                 throw .badRequest("Provider State is read-only. It must be omitted or identical to the current value")
             }
         }
@@ -70,17 +89,26 @@ enum ConnectCAEndpoint: Endpoint {
         try call.refuseNamespaces()
         let options = try call.queryOptions()
         let request = LeafRequest(service: call.tailText, options: options)
-        guard !request.service.isEmpty else { throw .internal("URI must be either service, agent, server, or kind") }
-        guard options.blocks else { return .work(as: options.token) { view, done in request.perform(view, done) } }
+        guard !request.service.isEmpty else {
+            throw .internal("URI must be either service, agent, server, or kind")
+        }
+        guard options.blocks else {
+            return .work(as: options.token) { view, done in request.perform(view, done) }
+        }
+
         let wait = call.agent.configuration.queries.waitTime(options.maxWait)
-        return .agent(as: options.token, maxWait: wait) { (view) throws(ConsulError) in try request.run(&view) }
+        return .agent(as: options.token, maxWait: wait) { (view) throws(ConsulError) in
+            try request.run(&view)
+        }
     }
 }
 
 extension Call {
     /// Throws if the agent is a server without Connect, which refuses before it asks the leader.
     func refuseWithoutConnect() throws(ConsulError) {
-        if agent.identity.isServer, !agent.configuration.connect.isEnabled { throw .connectNotEnabled }
+        if agent.identity.isServer, !agent.configuration.connect.isEnabled {
+            throw .connectNotEnabled
+        }
     }
 }
 
@@ -92,11 +120,17 @@ extension ReadView {
     }
 }
 
-extension ConsulError { static let authorityNotInitialized = ConsulError.internal("CA has not finished initializing") }
+extension ConsulError {
+    static let authorityNotInitialized = ConsulError.internal("CA has not finished initializing")
+}
 
 /// Runs the closure, and turns its errors into server errors.
 func withServerErrors<Value>(_ work: () throws(CryptoError) -> Value) throws(ConsulError) -> Value {
-    do throws(CryptoError) { return try work() } catch { throw .internal(error.message) }
+    do throws(CryptoError) {
+        return try work()
+    } catch {
+        throw .internal(error.message)
+    }
 }
 
 /// A call for a leaf certificate (`leafcert.Manager internalGet`).
@@ -125,34 +159,60 @@ final class LeafRequest {
         do throws(ConsulError) {
             let reply = try run(&again)
             guard reply.finding == .unchanged else { return done(.success(reply)) }
+
             view.leaves.whenRefreshed(key) { [self] in
-                let next = AgentView(agent: view.agent, cluster: view.cluster, token: view.token, now: view.cluster.now)
+                let next = AgentView(
+                    agent: view.agent,
+                    cluster: view.cluster,
+                    token: view.token,
+                    now: view.cluster.now
+                )
+
                 perform(next, done)
             }
-        } catch { done(.failure(error)) }
+        } catch {
+            done(.failure(error))
+        }
     }
 
     /// Returns the agent's certificate, or `.unchanged` to wait for a newer one.
     func run(_ view: inout AgentView) throws(ConsulError) -> Reply {
         let leaves = view.leaves
         view.watch.insert(.leaf(agent: view.agent.number, service: key))
+
         // Only the end of a refresh runs the call again.
-        if !isFirst { mustRevalidate = false }
+        if !isFirst {
+            mustRevalidate = false
+        }
+
         while true {
             let entry = leaves.asked(for: key, at: view.now)
-            if let certificate = entry.certificate, !options.blocks || options.minIndex < entry.index,
+            if let certificate = entry.certificate,
+                !options.blocks || options.minIndex < entry.index,
                 !mustRevalidate || entry.refresh != nil
             {
-                return Self.reply(certificate, isHit: isFirst, age: entry.fetchedAt.map { view.now - $0 } ?? .zero)
+                return Self.reply(
+                    certificate,
+                    isHit: isFirst,
+                    age: entry.fetchedAt.map { view.now - $0 } ?? .zero
+                )
             }
-            if !isFirst, entry.refresh == nil, let error = entry.lastError { throw error }
+
+            if !isFirst, entry.refresh == nil, let error = entry.lastError {
+                throw error
+            }
+
             isFirst = false
-            if entry.refresh == nil { leaves.refresh(self, revalidates: mustRevalidate) }
+            if entry.refresh == nil {
+                leaves.refresh(self, revalidates: mustRevalidate)
+            }
+
             guard leaves[key]?.refresh == nil else {
                 var reply = leaves[key]?.certificate.map { Self.reply($0, isHit: false, age: .zero) } ?? .empty
                 reply.finding = .unchanged
                 return reply
             }
+
             mustRevalidate = false
         }
     }
@@ -161,7 +221,11 @@ final class LeafRequest {
         var reply = Reply.json(certificate)
         reply.headers.add(.consulIndex, String(max(1, certificate.index)))
         reply.headers.add(.cache, isHit ? "HIT" : "MISS")
-        if isHit { reply.headers.add(.age, String(age.nanoseconds / 1_000_000_000)) }
+
+        if isHit {
+            reply.headers.add(.age, String(age.nanoseconds / 1_000_000_000))
+        }
+
         return reply
     }
 }

@@ -15,24 +15,30 @@ struct ConsulCAProvider: Sendable {
     // MARK: Roots
 
     /// Creates the private key and root certificate of a new provider, or takes those in the settings.
-    func generateRoot(_ state: CAProviderState, serial: UInt64, at now: Int64, _ random: inout SeededRandom)
-        throws(CryptoError) -> CAProviderState
-    {
+    func generateRoot(
+        _ state: CAProviderState,
+        serial: UInt64,
+        at now: Int64,
+        _ random: inout SeededRandom
+    ) throws(CryptoError) -> CAProviderState {
         var state = state
         var made: (key: PrivateKey, publicKey: PublicKey)?
         state.privateKey = settings.privateKey
+
         if settings.privateKey.isEmpty {
             let key = try settings.newPrivateKey(&random)
             let publicKey = key.publicKey
             state.privateKey = key.pem(with: publicKey)
             made = (key, publicKey)
         }
+
         state.rootCert = settings.rootCert
         if settings.rootCert.isEmpty {
             let uid = Self.compactUID(&random)
             let (key, publicKey) = if let made { made } else { try Self.pair(state.privateKey) }
             state.rootCert = try root(key, publicKey, serial: serial, at: now, uid: uid)
         }
+
         return state
     }
 
@@ -45,12 +51,21 @@ struct ConsulCAProvider: Sendable {
         }
     }
 
-    private func root(_ key: PrivateKey, _ publicKey: PublicKey, serial: UInt64, at now: Int64, uid: String)
-        throws(CryptoError) -> String
-    {
+    private func root(
+        _ key: PrivateKey,
+        _ publicKey: PublicKey,
+        serial: UInt64,
+        at now: Int64,
+        uid: String
+    ) throws(CryptoError) -> String {
         var template = try Self.template(
-            publicKey, serial, from: now, for: settings.rootCertTTL,
-            [.certificateSigning, .listSigning, .digitalSignature])
+            publicKey,
+            serial,
+            from: now,
+            for: settings.rootCertTTL,
+            [.certificateSigning, .listSigning, .digitalSignature]
+        )
+
         template.subject = DistinguishedName(commonName: commonName(uid: uid))
         template.isAuthority = true
         template.authorityKeyID = template.subjectKeyID
@@ -59,17 +74,27 @@ struct ConsulCAProvider: Sendable {
     }
 
     private static func template(
-        _ key: PublicKey, _ serial: UInt64, from start: Int64, for lifetime: Duration, _ usage: KeyUsage,
+        _ key: PublicKey,
+        _ serial: UInt64,
+        from start: Int64,
+        for lifetime: Duration,
+        _ usage: KeyUsage,
         issuer: Certificate? = nil
     ) throws(CryptoError) -> CertificateTemplate {
         var template = CertificateTemplate(
-            serialNumber: serial.bigEndianBytes, notBefore: start,
-            notAfter: start &+ lifetime.nanoseconds / 1_000_000_000, publicKey: key, keyUsage: usage)
+            serialNumber: serial.bigEndianBytes,
+            notBefore: start,
+            notAfter: start &+ lifetime.nanoseconds / 1_000_000_000,
+            publicKey: key,
+            keyUsage: usage
+        )
+
         template.subjectKeyID = try CARoot.keyID(key)
         if let issuer {
             let id = issuer.subjectKeyID
             template.authorityKeyID = id.isEmpty ? try CARoot.keyID(issuer.publicKey) : id
         }
+
         return template
     }
 
@@ -90,15 +115,26 @@ struct ConsulCAProvider: Sendable {
     // MARK: Signing
 
     /// Signs a leaf certificate for a request (`ConsulProvider.Sign`).
-    func sign(_ request: CertificateRequest, uris: [String], by state: CAProviderState, serial: UInt64, at now: Int64)
-        throws(CryptoError) -> Certificate
-    {
+    func sign(
+        _ request: CertificateRequest,
+        uris: [String],
+        by state: CAProviderState,
+        serial: UInt64,
+        at now: Int64
+    ) throws(CryptoError) -> Certificate {
         guard !state.privateKey.isEmpty else { throw Self.notInitialized }
+
         let key = try PrivateKey(pem: state.privateKey)
         let issuer = try Self.authority(isPrimary ? state.rootCert : state.intermediateCert)
         var template = try Self.template(
-            request.publicKey, serial, from: now &- Self.drift, for: settings.leafCertTTL,
-            [.dataEncipherment, .keyAgreement, .digitalSignature, .keyEncipherment], issuer: issuer)
+            request.publicKey,
+            serial,
+            from: now &- Self.drift,
+            for: settings.leafCertTTL,
+            [.dataEncipherment, .keyAgreement, .digitalSignature, .keyEncipherment],
+            issuer: issuer
+        )
+
         template.extendedKeyUsages = [.clientAuthentication, .serverAuthentication]
         template.alternativeNames = request.alternativeNames
         template.alternativeNames.uris = uris
@@ -106,15 +142,24 @@ struct ConsulCAProvider: Sendable {
     }
 
     /// Signs an intermediate certificate for another datacenter (`SignIntermediate`).
-    func signIntermediate(_ request: CertificateRequest, by state: CAProviderState, serial: UInt64, at now: Int64)
-        throws(CryptoError) -> Certificate
-    {
+    func signIntermediate(
+        _ request: CertificateRequest,
+        by state: CAProviderState,
+        serial: UInt64,
+        at now: Int64
+    ) throws(CryptoError) -> Certificate {
         try validateIntermediate(request)
         let key = try PrivateKey(pem: state.privateKey)
         let issuer = try Self.authority(state.rootCert)
         var template = try Self.template(
-            request.publicKey, serial, from: now &- Self.drift, for: settings.intermediateCertTTL,
-            [.certificateSigning, .listSigning, .digitalSignature], issuer: issuer)
+            request.publicKey,
+            serial,
+            from: now &- Self.drift,
+            for: settings.intermediateCertTTL,
+            [.certificateSigning, .listSigning, .digitalSignature],
+            issuer: issuer
+        )
+
         template.subject = request.subject
         template.isAuthority = true
         template.pathLength = 0
@@ -125,23 +170,41 @@ struct ConsulCAProvider: Sendable {
     private func validateIntermediate(_ request: CertificateRequest) throws(CryptoError) {
         let uris = request.alternativeNames.uris
         guard let uri = uris.first else { return }
-        guard uris.count == 1 else { throw CryptoError("incoming CSR has unexpected number of URIs: \(uris.count)") }
-        let (own, other) = (SpiffeID.signing(for: clusterID), try SpiffeID(uri: uri))
+        guard uris.count == 1 else {
+            throw CryptoError("incoming CSR has unexpected number of URIs: \(uris.count)")
+        }
+
+        let own = SpiffeID.signing(for: clusterID)
+        let other = try SpiffeID(uri: uri)
         guard own.canSign(other) else {
             throw CryptoError(
-                "incoming CSR domain \(GoQuote.quote(other.uri)) is not valid for our domain \(GoQuote.quote(own.uri))")
+                "incoming CSR domain \(GoQuote.quote(other.uri)) is not valid for our domain \(GoQuote.quote(own.uri))"
+            )
         }
     }
 
     /// Signs another root, so that clients that trust this provider's root also trust the other one (`CrossSignCA`).
-    func crossSign(_ root: Certificate, by state: CAProviderState, serial: UInt64, at now: Int64) throws(CryptoError)
-        -> Certificate
-    {
-        if settings.disablesCrossSigning { throw CryptoError("cross-signing disabled") }
+    func crossSign(
+        _ root: Certificate,
+        by state: CAProviderState,
+        serial: UInt64,
+        at now: Int64
+    ) throws(CryptoError) -> Certificate {
+        if settings.disablesCrossSigning {
+            throw CryptoError("cross-signing disabled")
+        }
+
         let key = try PrivateKey(pem: state.privateKey)
         let issuer = try Certificate(pem: state.rootCert)
         var template = try Self.template(
-            root.publicKey, serial, from: now &- Self.drift, for: .seconds(7 * 86_400), root.keyUsage, issuer: issuer)
+            root.publicKey,
+            serial,
+            from: now &- Self.drift,
+            for: .seconds(7 * 86_400),
+            root.keyUsage,
+            issuer: issuer
+        )
+
         template.subject = root.subject
         template.isAuthority = root.isAuthority
         template.pathLength = root.pathLength
@@ -151,7 +214,9 @@ struct ConsulCAProvider: Sendable {
     }
 
     private static func authority(_ pem: String) throws(CryptoError) -> Certificate {
-        do throws(CryptoError) { return try Certificate(pem: pem) } catch {
+        do throws(CryptoError) {
+            return try Certificate(pem: pem)
+        } catch {
             throw CryptoError("error parsing CA cert: \(error.message)")
         }
     }
@@ -161,44 +226,60 @@ struct ConsulCAProvider: Sendable {
     // MARK: In a secondary datacenter, which uses the root of the primary one
 
     /// Generates a new key, and the certificate request for the primary to sign (`GenerateIntermediateCSR`).
-    func intermediateRequest(_ state: CAProviderState, _ random: inout SeededRandom) throws(CryptoError) -> (
-        CAProviderState, CertificateRequest
-    ) {
+    func intermediateRequest(
+        _ state: CAProviderState,
+        _ random: inout SeededRandom
+    ) throws(CryptoError) -> (CAProviderState, CertificateRequest) {
         let key = try settings.newPrivateKey(&random)
         var state = state
         state.privateKey = key.pem
         let isAuthority = DERWriter.make { der in der.sequence { $0.boolean(true) } }
         let request = try CertificateRequest(
-            key: key, names: AlternativeNames(uris: [SpiffeID.signing(for: clusterID).uri]),
-            extensions: [CertificateExtension(id: .basicConstraints, isCritical: true, value: isAuthority)])
+            key: key,
+            names: AlternativeNames(uris: [SpiffeID.signing(for: clusterID).uri]),
+            extensions: [
+                CertificateExtension(id: .basicConstraints, isCritical: true, value: isAuthority)
+            ]
+        )
+
         return (state, request)
     }
 
     /// Validates the intermediate certificate from the primary, and returns the state with it (`SetIntermediate`).
-    func settingIntermediate(_ pem: String, root: String, of state: CAProviderState) throws(CryptoError)
-        -> CAProviderState
-    {
+    func settingIntermediate(
+        _ pem: String,
+        root: String,
+        of state: CAProviderState
+    ) throws(CryptoError) -> CAProviderState {
         let intermediate: Certificate
-        do throws(CryptoError) { intermediate = try Certificate(pem: pem) } catch {
+        do throws(CryptoError) {
+            intermediate = try Certificate(pem: pem)
+        } catch {
             throw CryptoError("error parsing intermediate PEM: \(error.message)")
         }
+
         guard intermediate.isAuthority else { throw CryptoError("intermediate is not a CA certificate") }
+
         let uris = intermediate.alternativeNames.uris
         guard uris.count == 1 else {
             throw CryptoError("incoming intermediate cert has unexpected number of URIs: \(uris.count)")
         }
+
         let own = SpiffeID.signing(for: clusterID).uri
         guard uris[0] == own else {
             throw CryptoError(
-                "incoming cert URI \(GoQuote.quote(uris[0])) does not match current URI: \(GoQuote.quote(own))")
+                "incoming cert URI \(GoQuote.quote(uris[0])) does not match current URI: \(GoQuote.quote(own))"
+            )
         }
         guard intermediate.isSigned(by: try Certificate(pem: root).publicKey) else {
             throw CryptoError(
-                "could not verify intermediate cert against root: x509: certificate signed by unknown authority")
+                "could not verify intermediate cert against root: x509: certificate signed by unknown authority"
+            )
         }
         guard intermediate.publicKey == (try PrivateKey(pem: state.privateKey)).publicKey else {
             throw CryptoError("intermediate cert is for a different private key")
         }
+
         var state = state
         state.intermediateCert = pem
         state.rootCert = root
@@ -207,7 +288,11 @@ struct ConsulCAProvider: Sendable {
 }
 
 extension ConsulCAProvider {
-    init(_ configuration: CAConfiguration, isPrimary: Bool, _ release: ConsulRelease = .standard) throws(CryptoError) {
+    init(
+        _ configuration: CAConfiguration,
+        isPrimary: Bool,
+        _ release: ConsulRelease = .standard
+    ) throws(CryptoError) {
         let settings: CAProviderSettings
         do throws(CryptoError) {
             switch configuration.provider {
@@ -220,16 +305,22 @@ extension ConsulCAProvider {
             let prefix = isUnknown ? "could not initialize provider: " : "error configuring provider: "
             throw CryptoError(prefix + error.message)
         }
+
         self.init(settings: settings, clusterID: configuration.clusterID, isPrimary: isPrimary)
     }
 
     /// Returns the error of a provider that uses a service outside Consul. The simulation has no such service, so this
     /// is what Consul says when it cannot reach one (`consul agent/connect/ca/provider_vault.go`, `provider_aws.go`).
-    private static func refusal(_ configuration: CAConfiguration, _ release: ConsulRelease) -> CryptoError {
+    private static func refusal(
+        _ configuration: CAConfiguration,
+        _ release: ConsulRelease
+    ) -> CryptoError {
         do throws(CryptoError) {
             let settings = try CAProviderSettings.forForeignProvider(configuration, release)
             return configuration.provider == "vault" ? unreachableVault(configuration) : unusableAWS(settings)
-        } catch { return error }
+        } catch {
+            return error
+        }
     }
 
     private static func unreachableVault(_ configuration: CAConfiguration) -> CryptoError {
@@ -243,13 +334,17 @@ extension ConsulCAProvider {
         if settings.privateKeyType == "ec" && bits != 256 {
             return CryptoError("AWS PCA only supports P256 EC curve, keyBits of \(bits) configured")
         }
+
         if settings.leafCertTTL < .seconds(86_400) {
             return CryptoError(
                 "AWS PCA doesn't support certificates that are valid for less than 24 hours, LeafTTL of "
-                    + "\(GoDuration.format(settings.leafCertTTL)) configured")
+                    + "\(GoDuration.format(settings.leafCertTTL)) configured"
+            )
         }
+
         return CryptoError(
             "NoCredentialProviders: no valid providers in chain. Deprecated.\n\t"
-                + "For verbose messaging see aws.Config.CredentialsChainVerboseErrors")
+                + "For verbose messaging see aws.Config.CredentialsChainVerboseErrors"
+        )
     }
 }

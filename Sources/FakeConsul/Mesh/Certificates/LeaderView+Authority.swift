@@ -3,8 +3,12 @@
 /// Signs leaf certificates on the leader (`CAManager AuthorizeAndSignCertificate`, `SignCertificate`).
 extension LeaderView {
     /// Signs a certificate request if the token permits it. Calls `issued` once the log has the certificate.
-    func signLeaf(_ pem: String, issued: @escaping (IssuedCertificate) -> Void) throws(ConsulError) -> Prepared {
+    func signLeaf(
+        _ pem: String,
+        issued: @escaping (IssuedCertificate) -> Void
+    ) throws(ConsulError) -> Prepared {
         guard agent.configuration.connect.isEnabled else { throw .connectNotEnabled }
+
         let request = try withServerErrors { () throws(CryptoError) in try CertificateRequest(pem: pem) }
         let authorizer = try authorizer()
         let id = try authorize(request, authorizer)
@@ -12,6 +16,7 @@ extension LeaderView {
         let trusted = try trusted(id, by: provider)
         let rate = provider.settings.csrMaxPerSecond
         guard let wait = agent.authority?.waitToSign(perSecond: rate) else { throw .signingRateLimited }
+
         let serial = agent.authority?.takeSerial() ?? 1
         let now = now.seconds
         let leaf = try withServerErrors { () throws(CryptoError) in
@@ -21,39 +26,62 @@ extension LeaderView {
             }
             return try provider.sign(request, uris: [trusted.uri], by: state, serial: serial, at: now)
         }
+
         let certificate = IssuedCertificate(leaf, id: trusted, chain: root.intermediateCerts ?? [])
         let store = store
         return .perform { cluster, leader, done in
             let issue = {
                 let command = Command.connect([.useSerial(serial), .issueLeaf])
                 cluster.propose(command, on: leader) { outcome in
-                    if case .failure(let error) = outcome { return done(.failure(error)) }
+                    if case .failure(let error) = outcome {
+                        return done(.failure(error))
+                    }
+
                     var certificate = certificate
                     certificate.index = store.connect.leafIndex
                     issued(certificate)
                     done(.success(.empty))
                 }
             }
-            if wait > .zero { cluster.resumeRequest(after: wait, at: leader, issue) } else { issue() }
+
+            if wait > .zero {
+                cluster.resumeRequest(after: wait, at: leader, issue)
+            } else {
+                issue()
+            }
         }
     }
 
     /// Signs the intermediate of another datacenter (`ConnectCA.SignIntermediate`).
-    func signIntermediate(_ pem: String, signed: @escaping (String) -> Void) throws(ConsulError) -> Prepared {
+    func signIntermediate(
+        _ pem: String,
+        signed: @escaping (String) -> Void
+    ) throws(ConsulError) -> Prepared {
         guard agent.configuration.connect.isEnabled else { throw .connectNotEnabled }
         guard agent.isInPrimaryDatacenter else { throw .internal("not the primary datacenter") }
+
         try authorizer().require(.write, .operator)
         guard let configuration = store.connect.configuration else {
             throw .internal("internal error: CA provider is nil")
         }
+
         let connect = store.connect
         let serial = agent.authority?.takeSerial() ?? 1
         let now = now.seconds
         let certificate = try withServerErrors { () throws(CryptoError) in
             let provider = try ConsulCAProvider(configuration, isPrimary: true)
-            guard let state = connect.providerState(provider.id) else { throw ConsulCAProvider.notInitialized }
-            return try provider.signIntermediate(CertificateRequest(pem: pem), by: state, serial: serial, at: now)
+            guard let state = connect.providerState(provider.id) else {
+                throw ConsulCAProvider.notInitialized
+            }
+
+            return try provider.signIntermediate(
+                CertificateRequest(pem: pem),
+                by: state,
+                serial: serial,
+                at: now
+            )
         }
+
         return .propose(.connect([.useSerial(serial)])) { _ in
             signed(certificate.pem)
             return .empty
@@ -61,26 +89,39 @@ extension LeaderView {
     }
 
     /// Checks that the token permits the certificate, and returns the ID that the certificate is for.
-    private func authorize(_ request: CertificateRequest, _ authorizer: Authorizer) throws(ConsulError) -> SpiffeID {
+    private func authorize(
+        _ request: CertificateRequest,
+        _ authorizer: Authorizer
+    ) throws(ConsulError) -> SpiffeID {
         let names = request.alternativeNames
         guard names.uris.count == 1 else {
             throw .internal("CSR SAN contains an invalid number of URIs: \(names.uris.count)")
         }
-        guard names.emailAddresses.isEmpty else { throw .internal("CSR SAN does not allow specifying email addresses") }
+        guard names.emailAddresses.isEmpty else {
+            throw .internal("CSR SAN does not allow specifying email addresses")
+        }
+
         let id = try withServerErrors { () throws(CryptoError) in try SpiffeID(uri: names.uris[0]) }
         let (resource, datacenter): (ACLResource, String?) =
             switch id {
-            case .service(_, _, _, let datacenter, let service): (.service(service), datacenter)
-            case .agent(_, _, _, let node): (.node(node), nil)
-            case .meshGateway(_, _, let datacenter): (.mesh, datacenter)
-            case .server(_, let datacenter): (.acl, datacenter)
-            case .signing: throw .internal("SPIFFE ID in CSR must be a service, mesh-gateway, or agent ID")
+            case .service(_, _, _, let datacenter, let service):
+                (.service(service), datacenter)
+            case .agent(_, _, _, let node):
+                (.node(node), nil)
+            case .meshGateway(_, _, let datacenter):
+                (.mesh, datacenter)
+            case .server(_, let datacenter):
+                (.acl, datacenter)
+            case .signing:
+                throw .internal("SPIFFE ID in CSR must be a service, mesh-gateway, or agent ID")
             }
+
         try authorizer.require(.write, resource)
         let own = agent.identity.datacenter
         if let datacenter, datacenter != own {
             throw .internal("SPIFFE ID in CSR from a different datacenter: \(datacenter), we are \(own)")
         }
+
         return id
     }
 
@@ -89,13 +130,17 @@ extension LeaderView {
         guard let configuration = store.connect.configuration else {
             throw .internal(uninitialized + "provider is nil")
         }
+
         let isPrimary = agent.isInPrimaryDatacenter
         let provider = try withServerErrors { () throws(CryptoError) in
             try ConsulCAProvider(configuration, isPrimary: isPrimary)
         }
-        guard let root = store.connect.activeRoot, let state = store.connect.providerState(provider.id) else {
+        guard let root = store.connect.activeRoot,
+            let state = store.connect.providerState(provider.id)
+        else {
             throw .internal(uninitialized + "no root certificate")
         }
+
         return (provider, state, root)
     }
 
@@ -106,9 +151,11 @@ extension LeaderView {
         if case .agent(_, let partition, let datacenter, let node) = id {
             return .agent(host: own.host, partition: partition, datacenter: datacenter, agent: node)
         }
+
         guard own.canSign(id) else {
             throw .internal("SPIFFE ID in CSR from a different trust domain: \(id.host), we are \(own.host)")
         }
+
         return id
     }
 
@@ -143,6 +190,7 @@ struct IssuedCertificate: JSONWritable {
             json.member("SerialNumber", CARoot.colonHex(leaf.serialNumber))
             json.member("CertPEM", certPEM)
             json.member("PrivateKeyPEM", unlessEmpty: privateKeyPEM)
+
             switch id {
             case .service(_, _, _, _, let name):
                 json.member("Service", name)
@@ -153,9 +201,12 @@ struct IssuedCertificate: JSONWritable {
             case .meshGateway:
                 json.member("Kind", "mesh-gateway")
                 json.member("KindURI", id.uri)
-            case .server: json.member("ServerURI", id.uri)
-            case .signing: break
+            case .server:
+                json.member("ServerURI", id.uri)
+            case .signing:
+                break
             }
+
             json.member("ValidAfter", Timestamp.rfc3339(seconds: leaf.notBefore))
             json.member("ValidBefore", Timestamp.rfc3339(seconds: leaf.notAfter))
             json.member("CreateIndex", index)
@@ -169,22 +220,32 @@ struct IssuedCertificate: JSONWritable {
 extension LeaderView {
     mutating func updateAuthority(_ asked: CAConfiguration) throws(ConsulError) -> Prepared {
         guard let server = agent.server, let authority = agent.authority else { throw .noClusterLeader }
+
         let phase = authority.phase
         guard phase == .initialized || phase == .uninitialized else {
             throw .internal("CA is already in state \(GoQuote.quote(phase.rawValue))")
         }
         guard let stored = store.connect.configuration else { throw .authorityNotInitialized }
+
         // Consul completes the stored configuration first, whatever becomes of the update.
         let completed = authority.initialConfiguration
-        if let completed { authority.propose([.setConfiguration(completed)]) }
+        if let completed {
+            authority.propose([.setConfiguration(completed)])
+        }
+
         let current = completed ?? stored
         if let state = asked.state, !state.isEmpty, state != current.state {
             throw .internal("CA Provider State is read-only")
         }
+
         var asked = asked
         asked.clusterID = current.clusterID
         asked.state = asked.testState ?? (asked.provider.hasSameBytes(as: current.provider) ? current.state : nil)
-        if asked.hasSameSettings(as: current) { return .reply(.empty) }
+
+        if asked.hasSameSettings(as: current) {
+            return .reply(.empty)
+        }
+
         // The steps below draw from the leader's randomness. No ID may be drawn twice.
         server.random = random
         let next = asked
@@ -204,10 +265,14 @@ extension LeaderView {
 
     private static func updated(_ outcome: Result<CommandResult, ConsulError>) -> Result<Reply, ConsulError> {
         switch outcome {
-        case .failure(let error): .failure(error)
-        case .success(.refused(let message)): .failure(.internal(message))
-        case .success(.accepted(false)): .failure(.internal("could not atomically update roots and config"))
-        case .success: .success(.empty)
+        case .failure(let error):
+            .failure(error)
+        case .success(.refused(let message)):
+            .failure(.internal(message))
+        case .success(.accepted(false)):
+            .failure(.internal("could not atomically update roots and config"))
+        case .success:
+            .success(.empty)
         }
     }
 }

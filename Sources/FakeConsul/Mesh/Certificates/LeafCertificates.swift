@@ -57,11 +57,17 @@ final class LeafCertificates {
     private var now: Instant { cluster.now }
 
     var statuses: [LeafStatus] {
-        entries.sorted { $0.key < $1.key }.map { key, entry in
-            LeafStatus(
-                service: key.text, notAfter: entry.certificate?.leaf.notAfter, triedAt: entry.attempt?.time,
-                failure: entry.attempt?.failure, lastRateLimit: entry.lastRateLimit)
-        }
+        entries
+            .sorted { $0.key < $1.key }
+            .map { key, entry in
+                LeafStatus(
+                    service: key.text,
+                    notAfter: entry.certificate?.leaf.notAfter,
+                    triedAt: entry.attempt?.time,
+                    failure: entry.attempt?.failure,
+                    lastRateLimit: entry.lastRateLimit
+                )
+            }
     }
 
     subscript(key: KVKey) -> Entry? { entries[key] }
@@ -69,9 +75,15 @@ final class LeafCertificates {
     /// Returns the entry for a request that arrives now. Creates it if necessary.
     func asked(for key: KVKey, at now: Instant) -> Entry {
         var entry = entries[key] ?? Entry(askedAt: now)
-        if now - entry.askedAt > Self.timeToLive, entry.refresh == nil { entry = Entry(askedAt: now) }
+        if now - entry.askedAt > Self.timeToLive, entry.refresh == nil {
+            entry = Entry(askedAt: now)
+        }
+
         entry.askedAt = now
-        if entries[key] == nil { makeRoom() }
+        if entries[key] == nil {
+            makeRoom()
+        }
+
         entries[key] = entry
         return entry
     }
@@ -85,14 +97,20 @@ final class LeafCertificates {
         guard entries.count >= Self.capacity else { return }
         let idle = entries.filter { $0.value.refresh == nil }
         let oldest = idle.min { ($0.value.askedAt, $0.key) < ($1.value.askedAt, $1.key) }
-        if let oldest { entries[oldest.key] = nil }
+        if let oldest {
+            entries[oldest.key] = nil
+        }
     }
 
-    @discardableResult private func later(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
+    @discardableResult
+    private func later(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
         cluster.machines.later(delay, at: agent, work)
     }
 
-    private func readRoots(beyond index: UInt64, _ completed: @escaping Completion<(TrustedRoots, UInt64)>) {
+    private func readRoots(
+        beyond index: UInt64,
+        _ completed: @escaping Completion<(TrustedRoots, UInt64)>
+    ) {
         cluster.readRoots(in: agent.identity.datacenter, from: agent, minIndex: index, completed)
     }
 
@@ -102,31 +120,55 @@ final class LeafCertificates {
     /// waits until the renewal is due.
     func refresh(_ request: LeafRequest, revalidates: Bool) {
         lastRefresh += 1
-        let (key, number) = (request.key, lastRefresh)
+        let key = request.key
+        let number = lastRefresh
         entries[key]?.refresh = number
         readRoots(beyond: 0) { [unowned self] outcome in
             guard entries[key]?.refresh == number else { return }
+
             switch outcome {
-            case .failure(let error): finishRefresh(of: key, error: error)
-            case .success(let (roots, index)): judge(request, roots, index: index, revalidates: revalidates)
+            case .failure(let error):
+                finishRefresh(of: key, error: error)
+            case .success(let (roots, index)):
+                judge(request, roots, index: index, revalidates: revalidates)
             }
         }
     }
 
-    func whenRefreshed(_ key: KVKey, _ work: @escaping () -> Void) { afterRefresh[key, default: []].append(work) }
+    func whenRefreshed(_ key: KVKey, _ work: @escaping () -> Void) {
+        afterRefresh[key, default: []].append(work)
+    }
 
     private func judge(_ request: LeafRequest, _ roots: TrustedRoots, index: UInt64, revalidates: Bool) {
         let key = request.key
-        guard let entry = entries[key], let certificate = entry.certificate else { return issue(request, roots) }
+        guard let entry = entries[key],
+            let certificate = entry.certificate
+        else {
+            return issue(request, roots)
+        }
+
         let renewsAt = min(renewalTime(of: certificate), entry.forcedExpiry ?? Instant(nanoseconds: .max))
-        if renewsAt <= now { return issue(request, roots) }
+        if renewsAt <= now {
+            return issue(request, roots)
+        }
+
         let isOfActiveRoot = roots.active?.signingKeyID == certificate.authorityKeyID
-        if revalidates { return isOfActiveRoot ? finishRefresh(of: key) : issue(request, roots) }
+        if revalidates {
+            return isOfActiveRoot ? finishRefresh(of: key) : issue(request, roots)
+        }
+
         let endsAt = now + agent.configuration.queries.waitTime(request.options.maxWait)
         entries[key]?.wait = Wait(
-            request: request, renewsAt: renewsAt, endsAt: endsAt,
-            event: scheduleRenewal(of: key, at: min(renewsAt, endsAt)))
-        if !isOfActiveRoot { rootChanged(for: key) }
+            request: request,
+            renewsAt: renewsAt,
+            endsAt: endsAt,
+            event: scheduleRenewal(of: key, at: min(renewsAt, endsAt))
+        )
+
+        if !isOfActiveRoot {
+            rootChanged(for: key)
+        }
+
         watchRoots(after: index)
     }
 
@@ -135,16 +177,25 @@ final class LeafCertificates {
         let start = Instant(nanoseconds: certificate.leaf.notBefore.multipliedReportingOverflow(by: 1_000_000_000).0)
         let lifetime = certificate.leaf.notAfter - certificate.leaf.notBefore
         guard lifetime >= 600 else { return now }
+
         let hard = start + .milliseconds(lifetime * 900)
-        if now > hard { return now }
+        if now > hard {
+            return now
+        }
+
         let soft = max(start + .milliseconds(lifetime * 600), now)
         return soft + cluster.random.leaves.duration(upTo: hard - soft)
     }
 
     /// Ends a refresh: with a new certificate, with an error, or with the old certificate.
-    private func finishRefresh(of key: KVKey, issued: IssuedCertificate? = nil, error: ConsulError? = nil) {
+    private func finishRefresh(
+        of key: KVKey,
+        issued: IssuedCertificate? = nil,
+        error: ConsulError? = nil
+    ) {
         entries[key]?.refresh = nil
         entries[key]?.lastError = error
+
         if let issued {
             entries[key]?.certificate = issued
             entries[key]?.fetchedAt = now
@@ -152,8 +203,11 @@ final class LeafCertificates {
             entries[key]?.rotationStart = nil
             entries[key]?.rateLimitErrors = 0
         }
+
         cluster.parked.touch(.leaf(agent: agent.number, service: key))
-        for work in afterRefresh.removeValue(forKey: key) ?? [] { work() }
+        for work in afterRefresh.removeValue(forKey: key) ?? [] {
+            work()
+        }
     }
 
     // MARK: Waiting
@@ -161,8 +215,10 @@ final class LeafCertificates {
     private func scheduleRenewal(of key: KVKey, at time: Instant) -> EventID {
         later(time - now) { [unowned self] in
             guard let wait = entries[key]?.wait else { return }
+
             entries[key]?.wait = nil
             guard wait.renewsAt <= now else { return finishRefresh(of: key) }
+
             readRoots(beyond: 0) { [unowned self] outcome in
                 switch outcome {
                 case .failure(let error): finishRefresh(of: key, error: error)
@@ -175,10 +231,12 @@ final class LeafCertificates {
     /// Renews a waiting leaf soon, because the active root has changed.
     private func rootChanged(for key: KVKey) {
         guard var wait = entries[key]?.wait else { return }
+
         let renewsAt = now + cluster.random.leaves.duration(upTo: Self.rotationWindow)
         entries[key]?.rotationStart = now
         entries[key]?.forcedExpiry = renewsAt
         guard renewsAt < wait.renewsAt else { return }
+
         cluster.machines.cancel(wait.event)
         wait.renewsAt = renewsAt
         wait.event = scheduleRenewal(of: key, at: min(renewsAt, wait.endsAt))
@@ -191,21 +249,32 @@ final class LeafCertificates {
     /// Watches for a change of the roots while any leaf waits for its renewal.
     private func watchRoots(after index: UInt64) {
         guard !isWatchingRoots else { return }
+
         isWatchingRoots = true
         readRoots(beyond: index) { [unowned self] outcome in
             isWatchingRoots = false
             guard case .success(let (roots, next)) = outcome else {
-                later(.seconds(1)) { [unowned self] in if !waiting.isEmpty { watchRoots(after: index) } }
+                later(.seconds(1)) { [unowned self] in
+                    if !waiting.isEmpty {
+                        watchRoots(after: index)
+                    }
+                }
                 return
             }
+
             let keys = waiting
             for key in keys {
                 let entry = entries[key]
-                if roots.active?.signingKeyID != entry?.certificate?.authorityKeyID, entry?.forcedExpiry == nil {
+                if roots.active?.signingKeyID != entry?.certificate?.authorityKeyID,
+                    entry?.forcedExpiry == nil
+                {
                     rootChanged(for: key)
                 }
             }
-            if !keys.isEmpty { watchRoots(after: next) }
+
+            if !keys.isEmpty {
+                watchRoots(after: next)
+            }
         }
     }
 
@@ -214,27 +283,52 @@ final class LeafCertificates {
     /// Creates a key, and has the leader sign a certificate for it.
     private func issue(_ request: LeafRequest, _ roots: TrustedRoots) {
         self.roots = roots.roots
-        var id = SpiffeID.service(request.service, datacenter: request.options.datacenter, host: roots.trustDomain)
+        var id = SpiffeID.service(
+            request.service,
+            datacenter: request.options.datacenter,
+            host: roots.trustDomain
+        )
+
         if request.agentNames != nil {
             id = .agent(
-                host: id.host, partition: "default", datacenter: request.options.datacenter, agent: request.service)
+                host: id.host,
+                partition: "default",
+                datacenter: request.options.datacenter,
+                agent: request.service
+            )
         }
+
         var names = request.agentNames ?? AlternativeNames()
         names.uris = [id.uri]
         let curve = Curve.p256
         let key = PrivateKey.ec(
-            curve, scalar: curve.group.privateKey(from: cluster.random.leaves.bytes(curve.size + 8)))
+            curve,
+            scalar: curve.group.privateKey(from: cluster.random.leaves.bytes(curve.size + 8))
+        )
+
         let signed: CertificateRequest
-        do throws(CryptoError) { signed = try CertificateRequest(key: key, names: names) } catch {
+        do throws(CryptoError) {
+            signed = try CertificateRequest(key: key, names: names)
+        } catch {
             return finishRefresh(of: request.key, error: .internal(error.message))
         }
+
         var issued: IssuedCertificate?
-        let (datacenter, token) = (request.options.datacenter, request.options.token)
-        cluster.write(from: agent, to: datacenter, as: token, "ConnectCA.Sign") { (view) throws(ConsulError) in
+        let datacenter = request.options.datacenter
+        let token = request.options.token
+        cluster.write(
+            from: agent,
+            to: datacenter,
+            as: token,
+            "ConnectCA.Sign"
+        ) { (view) throws(ConsulError) in
             try request.checkServer?(view.agent.configuration)
             return try view.signLeaf(signed.pem) { issued = $0 }
         } completed: { [unowned self] outcome in
-            if case .failure(let error) = outcome { return refused(error, request.key) }
+            if case .failure(let error) = outcome {
+                return refused(error, request.key)
+            }
+
             entries[request.key]?.attempt = (now, nil)
             agent.metrics.count(.leafRenewed, at: now)
             issued?.privateKeyPEM = key.pem(with: signed.publicKey)
@@ -246,13 +340,20 @@ final class LeafCertificates {
     private func refused(_ error: ConsulError, _ key: KVKey) {
         let isLimited = error == .signingRateLimited
         entries[key]?.attempt = (now, isLimited ? "rate_limited" : "signing_error")
-        agent.metrics.count(isLimited ? .leafRateLimited : .leafRefused, isLimited ? [] : ["signing_error"], at: now)
+        agent.metrics.count(
+            isLimited ? .leafRateLimited : .leafRefused,
+            isLimited ? [] : ["signing_error"],
+            at: now
+        )
+
         if isLimited, let errors = entries[key]?.rateLimitErrors {
             entries[key]?.lastRateLimit = LeafStatus.RateLimit(time: now, consecutiveErrors: errors + 1)
         }
+
         guard isLimited, let entry = entries[key], entry.certificate != nil else {
             return finishRefresh(of: key, error: error)
         }
+
         let start = entry.rotationStart ?? now
         let errors = entry.rateLimitErrors + 1
         let delay = cluster.random.leaves.duration(upTo: Self.rotationWindow)
@@ -263,7 +364,9 @@ final class LeafCertificates {
     }
 }
 
-extension ConsulError { static let signingRateLimited = ConsulError.internal("Rate limit reached, try again later") }
+extension ConsulError {
+    static let signingRateLimited = ConsulError.internal("Rate limit reached, try again later")
+}
 
 extension Agent {
     /// Nil until a service has asked for a certificate.
@@ -272,7 +375,9 @@ extension Agent {
 
 extension AgentView {
     var leaves: LeafCertificates {
-        if let leaves = agent.leaves { return leaves }
+        if let leaves = agent.leaves {
+            return leaves
+        }
         let leaves = LeafCertificates(of: agent, in: cluster)
         agent.leafCertificates = leaves
         return leaves
@@ -284,15 +389,27 @@ extension Cluster {
     /// Reads a datacenter's roots for an agent itself. Waits until their index is greater than `minIndex`, unless that
     /// is 0.
     func readRoots(
-        in datacenter: String, from agent: Agent, minIndex: UInt64,
+        in datacenter: String,
+        from agent: Agent,
+        minIndex: UInt64,
         _ completed: @escaping Completion<(TrustedRoots, UInt64)>
     ) {
         // Consul's agents read the roots through their cache, which has them.
-        if minIndex == 0 { agent.metrics.count(.cacheHit, ["connect-ca-root"], at: now) }
+        if minIndex == 0 {
+            agent.metrics.count(.cacheHit, ["connect-ca-root"], at: now)
+        }
+
         // The number keeps the query from being shared with another read, because each must find its own result.
         let purpose = "ConnectCA.Roots \(requests.internalCount)"
         read(
-            from: agent, of: datacenter, purpose, minIndex: minIndex, consistency: .default, countsAsQuery: false,
-            { (view) throws(ConsulError) in try view.trustedRoots() }, completed: completed)
+            from: agent,
+            of: datacenter,
+            purpose,
+            minIndex: minIndex,
+            consistency: .default,
+            countsAsQuery: false,
+            { (view) throws(ConsulError) in try view.trustedRoots() },
+            completed: completed
+        )
     }
 }

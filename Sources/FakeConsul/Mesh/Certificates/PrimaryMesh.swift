@@ -12,7 +12,12 @@ protocol PrimaryMesh: AnyObject {
 
 extension Leadership: PrimaryMesh {
     func readRoots(beyond index: UInt64, _ completed: @escaping Completion<(TrustedRoots, UInt64)>) {
-        cluster.readRoots(in: agent.primaryDatacenter, from: agent, minIndex: index, ifStillLeading(completed))
+        cluster.readRoots(
+            in: agent.primaryDatacenter,
+            from: agent,
+            minIndex: index,
+            ifStillLeading(completed)
+        )
     }
 
     func signIntermediate(_ request: String, _ completed: @escaping Completion<String>) {
@@ -27,7 +32,11 @@ extension Leadership: PrimaryMesh {
     func readFederationStates(_ completed: @escaping Completion<[FederationState]>) {
         let completed = ifStillLeading(completed)
         cluster.read(
-            from: agent, of: agent.primaryDatacenter, as: tokens.replication, "federation states", countsAsQuery: false
+            from: agent,
+            of: agent.primaryDatacenter,
+            as: tokens.replication,
+            "federation states",
+            countsAsQuery: false
         ) { (read) throws(ConsulError) in
             try read.authorizer().require(.read, .operator)
             return (read.store.federationStates.all, 0)
@@ -42,15 +51,24 @@ extension Leadership: PrimaryMesh {
             { (view) throws(ConsulError) in
                 try view.authorizer().require(.write, .operator)
                 return .propose(.federation([.set(state)])) { _ in .empty }
-            }, completed: completed)
+            },
+            completed: completed
+        )
     }
 
     /// Has the leader of the primary datacenter carry out a write.
     private func write(
-        toPrimary purpose: String, _ prepare: @escaping Write.Preparation, completed: @escaping Completion<Void>
+        toPrimary purpose: String,
+        _ prepare: @escaping Write.Preparation,
+        completed: @escaping Completion<Void>
     ) {
         cluster.write(
-            from: agent, to: agent.primaryDatacenter, as: tokens.replication, purpose, prepare,
-            completed: ifStillLeading(completed))
+            from: agent,
+            to: agent.primaryDatacenter,
+            as: tokens.replication,
+            purpose,
+            prepare,
+            completed: ifStillLeading(completed)
+        )
     }
 }

@@ -30,6 +30,7 @@ struct BoundGateway {
         self.init(gateway: gateway, earlier: bound)
         let known = bound.body.records("Listeners")
         guard known.map({ $0.text("Name") }) == listeners.map(\.name) else { return nil }
+
         for (index, listener) in known.enumerated() {
             listeners[index].certificates = listener.records("Certificates")
             listeners[index].routes = listener.records("Routes")
@@ -46,11 +47,18 @@ struct BoundGateway {
         var entry = bound
         entry.body["Listeners"] = .list(listeners.map { .record($0.record) })
         entry.body["Services"] = .map(
-            SortedMap(services.pairs.map { (key: $0.key, value: .list($0.value.map(ConfigValue.record))) }))
+            SortedMap(
+                services.pairs.map {
+                    (key: $0.key, value: .list($0.value.map(ConfigValue.record)))
+                }
+            )
+        )
+
         let isSame = earlier.map { earlier in
             Self.names(entry.body.records("Listeners")) == Self.names(earlier.body.records("Listeners"))
                 && services == Self.services(of: earlier)
         }
+
         return isSame == true ? [] : [ConfigEntryCommand(.upsert, entry, isConditional: true)]
     }
 
@@ -59,9 +67,9 @@ struct BoundGateway {
         listeners.map { listener in
             [[listener.text("Name")]]
                 + ["Routes", "Certificates"].map { field in
-                    listener.records(field).map { "\($0.text("Kind"))/\($0.text("Name"))" }.sorted {
-                        $0.precedesInBytes($1)
-                    }
+                    listener.records(field)
+                        .map { "\($0.text("Kind"))/\($0.text("Name"))" }
+                        .sorted { $0.precedesInBytes($1) }
                 }
         }
     }
@@ -74,7 +82,9 @@ struct BoundGateway {
 
     /// Binds the certificates that exist. Returns a condition for each listener.
     mutating func bindCertificates(_ store: StateStore) -> [GatewayCondition] {
-        let asked = gateway.body.records("Listeners").map { $0.record("TLS")?.records("Certificates") ?? [] }
+        let asked = gateway.body.records("Listeners").map {
+            $0.record("TLS")?.records("Certificates") ?? []
+        }
         return listeners.indices.map { index in
             var missing: String?
             for certificate in asked[index] {
@@ -86,6 +96,7 @@ struct BoundGateway {
                     listeners[index].certificates.append(certificate)
                 }
             }
+
             return .certificates(subject(of: listeners[index].name), missing: missing)
         }
     }
@@ -93,7 +104,10 @@ struct BoundGateway {
     /// A condition for each listener. TCP listeners can have only one route.
     var conflicts: [GatewayCondition] {
         listeners.map { listener in
-            .conflict(subject(of: listener.name), exists: listener.protocolName == "tcp" && listener.routes.count > 1)
+            .conflict(
+                subject(of: listener.name),
+                exists: listener.protocolName == "tcp" && listener.routes.count > 1
+            )
         }
     }
 
@@ -101,52 +115,92 @@ struct BoundGateway {
 
     /// Binds a route to the listeners that its parents name, and removes its earlier bindings. Returns a condition for
     /// each parent.
-    mutating func bind(_ route: ConfigEntry, accepted isAccepted: Bool) -> (
-        conditions: [GatewayCondition], didChange: Bool
-    ) {
+    mutating func bind(
+        _ route: ConfigEntry,
+        accepted isAccepted: Bool
+    ) -> (conditions: [GatewayCondition], didChange: Bool) {
         let before = listeners.map { $0.has(route) }
-        for index in listeners.indices { listeners[index].routes.removeAll { $0.isReference(to: route) } }
+        for index in listeners.indices {
+            listeners[index].routes.removeAll { $0.isReference(to: route) }
+        }
+
         var conditions: [GatewayCondition] = []
-        for parent in route.parents(named: gateway.name) { conditions += bind(route, to: parent, isAccepted) }
+        for parent in route.parents(named: gateway.name) {
+            conditions += bind(route, to: parent, isAccepted)
+        }
+
         return (conditions, before != listeners.map { $0.has(route) })
     }
 
-    private mutating func bind(_ route: ConfigEntry, to parent: GatewayCondition.Subject, _ isAccepted: Bool)
-        -> [GatewayCondition]
-    {
-        if listeners.isEmpty { return [.unbound(parent, "route cannot bind because gateway has no listeners")] }
+    private mutating func bind(
+        _ route: ConfigEntry,
+        to parent: GatewayCondition.Subject,
+        _ isAccepted: Bool
+    ) -> [GatewayCondition] {
+        if listeners.isEmpty {
+            return [.unbound(parent, "route cannot bind because gateway has no listeners")]
+        }
+
         var didBind = false
         var error: String?
         for index in listeners.indices where parent.section.isEmpty || parent.section == listeners[index].name {
-            switch refusal(of: route, at: listeners[index], isAccepted, isNamed: !parent.section.isEmpty) {
-            case .some(let refusal): if !refusal.isEmpty { error = refusal }
+            switch refusal(
+                of: route,
+                at: listeners[index],
+                isAccepted,
+                isNamed: !parent.section.isEmpty
+            ) {
+            case .some(let refusal):
+                if !refusal.isEmpty {
+                    error = refusal
+                }
             case nil:
                 didBind = true
-                if !listeners[index].has(route) { listeners[index].routes.append(route.reference) }
+                if !listeners[index].has(route) {
+                    listeners[index].routes.append(route.reference)
+                }
             }
         }
+
         if !didBind && error == nil {
             error = "failed to bind route \(route.name) to gateway \(gateway.name) with listener '\(parent.section)'"
         }
+
         let unbound = error.map { [GatewayCondition.unbound(parent, $0)] } ?? []
         guard didBind else { return unbound }
+
         for service in route.routedServices {
             let known = services[service] ?? []
-            if !known.contains(where: { $0.isReference(to: route) }) { services[service] = known + [route.reference] }
+            if !known.contains(where: { $0.isReference(to: route) }) {
+                services[service] = known + [route.reference]
+            }
         }
+
         return [.bound(parent)] + unbound
     }
 
     /// Returns the reason why a route can't be bound to a listener, or nil if it can. The reason is empty if the
     /// listener has another protocol and the route doesn't name it.
-    private func refusal(of route: ConfigEntry, at listener: Listener, _ isAccepted: Bool, isNamed: Bool) -> String? {
+    private func refusal(
+        of route: ConfigEntry,
+        at listener: Listener,
+        _ isAccepted: Bool,
+        isNamed: Bool
+    ) -> String? {
         let failed = "failed to bind route to gateway \(gateway.name)"
-        if !gateway.conditions.holds(.gatewayAccepted) { return "\(failed): gateway has not been accepted" }
-        if !isAccepted { return "\(failed): route has not been accepted" }
+        if !gateway.conditions.holds(.gatewayAccepted) {
+            return "\(failed): gateway has not been accepted"
+        }
+        if !isAccepted {
+            return "\(failed): route has not been accepted"
+        }
         if route.kind == .httpRoute && !route.matches(host: listener.hostname) {
             return "\(failed): listener \(listener.name) is does not have any hostnames that match the route"
         }
-        if listener.protocolName == route.routedProtocol { return nil }
+        if listener.protocolName == route.routedProtocol {
+            return nil
+        }
+
         guard isNamed else { return "" }
         return "failed to bind route \(route.name) to gateway \(gateway.name): listener \(listener.name) is not a "
             + "\(route.routedProtocol) listener"
@@ -155,11 +209,16 @@ struct BoundGateway {
     mutating func unbind(_ kind: ConfigKind, _ name: String) -> Bool {
         let route = ConfigEntry(kind, name: name)
         guard listeners.contains(where: { $0.has(route) }) else { return false }
-        for index in listeners.indices { listeners[index].routes.removeAll { $0.isReference(to: route) } }
+
+        for index in listeners.indices {
+            listeners[index].routes.removeAll { $0.isReference(to: route) }
+        }
+
         for (service, routes) in services.pairs {
             let left = routes.filter { !$0.isReference(to: route) }
             services[service] = left.isEmpty ? nil : left
         }
+
         return true
     }
 }
@@ -167,17 +226,24 @@ struct BoundGateway {
 extension BoundGateway.Listener {
     fileprivate init(_ listener: ConfigRecord) {
         self.init(
-            name: listener.text("Name"), protocolName: listener.text("Protocol"),
-            hostname: listener.has("Hostname") ? listener.text("Hostname") : "*")
+            name: listener.text("Name"),
+            protocolName: listener.text("Protocol"),
+            hostname: listener.has("Hostname") ? listener.text("Hostname") : "*"
+        )
     }
 
-    fileprivate func has(_ route: ConfigEntry) -> Bool { routes.contains { $0.isReference(to: route) } }
+    fileprivate func has(_ route: ConfigEntry) -> Bool {
+        routes.contains { $0.isReference(to: route) }
+    }
 
     fileprivate var record: ConfigRecord {
-        let list: ([ConfigRecord]) -> ConfigValue = { $0.isEmpty ? .null : .list($0.map(ConfigValue.record)) }
+        let list: ([ConfigRecord]) -> ConfigValue = {
+            $0.isEmpty ? .null : .list($0.map(ConfigValue.record))
+        }
         return ConfigRecord(
             "BoundAPIGatewayListener",
-            [("Name", .text(name)), ("Routes", list(routes)), ("Certificates", list(certificates))])
+            [("Name", .text(name)), ("Routes", list(routes)), ("Certificates", list(certificates))]
+        )
     }
 }
 
@@ -188,7 +254,9 @@ extension ConfigRecord {
 }
 
 extension ConfigEntry {
-    fileprivate var reference: ConfigRecord { GatewayCondition.Subject(kind: kind.rawValue, name: name).record }
+    fileprivate var reference: ConfigRecord {
+        GatewayCondition.Subject(kind: kind.rawValue, name: name).record
+    }
 
     var parents: [GatewayCondition.Subject] { body.records("Parents").map(GatewayCondition.Subject.init) }
 
@@ -209,10 +277,16 @@ extension ConfigEntry {
     fileprivate func matches(host: String) -> Bool {
         let hosts = body.texts("Hostnames")
         guard !hosts.isEmpty else { return true }
+
         let isWildcard = host.utf8.contains(UInt8(ascii: "*"))
         var name = host.utf8[...]
-        if name.first == UInt8(ascii: "*") { name.removeFirst() }
-        if name.first == UInt8(ascii: ".") { name.removeFirst() }
+        if name.first == UInt8(ascii: "*") {
+            name.removeFirst()
+        }
+        if name.first == UInt8(ascii: ".") {
+            name.removeFirst()
+        }
+
         return hosts.contains { own in
             isWildcard ? own.utf8.suffix(name.count).elementsEqual(name) : own.utf8.elementsEqual(name)
         }

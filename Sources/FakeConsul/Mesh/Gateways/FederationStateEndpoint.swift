@@ -27,6 +27,7 @@ enum FederationStateEndpoint: Endpoint {
             guard let state = view.store.federationStates.get(name, watch: &view.watch) else {
                 return Reply(.notFound, index: index, finding: .notFound).with(.late)
             }
+
             let meta = queryMeta(view.contact, index: max(1, index))
             return .json(index: index) { json in
                 json.object { json in
@@ -48,8 +49,11 @@ enum FederationStateEndpoint: Endpoint {
                 let seen = try view.visible(state.meshGateways)
                 hidesSome = hidesSome || seen.hidesSome
                 // A datacenter without visible gateways is left out.
-                if !seen.elements.isEmpty { shown[state.datacenter] = seen.elements }
+                if !seen.elements.isEmpty {
+                    shown[state.datacenter] = seen.elements
+                }
             }
+
             return .json(index: view.store.federationStates.index) { [shown] json in
                 json.showsNil = true
                 shown.write(to: &json)
@@ -57,8 +61,19 @@ enum FederationStateEndpoint: Endpoint {
         }
     }
 
-    private static func read(_ options: QueryOptions, _ operation: String, _ run: @escaping Read.Run) -> Operation {
-        .read(Read(options: options, stampsErrors: true, metric: MetricsKey(.federationState, [operation]), run: run))
+    private static func read(
+        _ options: QueryOptions,
+        _ operation: String,
+        _ run: @escaping Read.Run
+    ) -> Operation {
+        .read(
+            Read(
+                options: options,
+                stampsErrors: true,
+                metric: MetricsKey(.federationState, [operation]),
+                run: run
+            )
+        )
     }
 }
 
@@ -97,20 +112,41 @@ final class FederationExchange: LeaderDuty {
         }
     }
 
-    func primaryApplied(_ command: Command) { if case .federation = command { copyStates() } }
+    func primaryApplied(_ command: Command) {
+        if case .federation = command {
+            copyStates()
+        }
+    }
 
     /// Writes the datacenter's own state if its gateways have changed since the last check.
     private func writeOwnState() {
         let store = leader.store
-        let index = max(store.catalog.indexes.services(ofKind: .meshGateway), store.federationStates.index)
+        let index = max(
+            store.catalog.indexes.services(ofKind: .meshGateway),
+            store.federationStates.index
+        )
+
         guard !isPausing, writtenIndex.map({ $0 < index }) ?? true else { return }
+
         writtenIndex = index
-        if leader.identity.release.has(.federationPause) { pause() }
+        if leader.identity.release.has(.federationPause) {
+            pause()
+        }
+
         let datacenter = leader.identity.datacenter
         let state = FederationState(
-            datacenter: datacenter, meshGateways: store.catalog.meshGateways, updatedAt: leader.clock)
-        if let known = store.federationStates[datacenter], known.isSame(as: state) { return }
-        if leader.isInPrimaryDatacenter { return leader.propose(.federation([.set(state)])) }
+            datacenter: datacenter,
+            meshGateways: store.catalog.meshGateways,
+            updatedAt: leader.clock
+        )
+
+        if let known = store.federationStates[datacenter], known.isSame(as: state) {
+            return
+        }
+        if leader.isInPrimaryDatacenter {
+            return leader.propose(.federation([.set(state)]))
+        }
+
         primary.write(state) { [unowned self] outcome in
             guard case .failure = outcome else { return }
             writtenIndex = nil
@@ -130,6 +166,7 @@ final class FederationExchange: LeaderDuty {
     /// Copies the states of all datacenters from the primary one.
     private func copyStates() {
         guard !leader.isInPrimaryDatacenter else { return }
+
         primary.readFederationStates { [unowned self] outcome in
             switch outcome {
             case .success(let states): replaceStates(by: states)
@@ -141,8 +178,13 @@ final class FederationExchange: LeaderDuty {
     private func replaceStates(by theirs: [FederationState]) {
         let own = leader.store.federationStates
         let changed = theirs.filter { own[$0.datacenter]?.primaryModifyIndex != $0.primaryModifyIndex }
-        if !changed.isEmpty { leader.propose(.federation(changed.map { .set($0) })) }
+        if !changed.isEmpty {
+            leader.propose(.federation(changed.map { .set($0) }))
+        }
+
         let gone = own.all.map(\.datacenter).filter { name in !theirs.contains { $0.datacenter == name } }
-        if !gone.isEmpty { leader.propose(.federation(gone.map { .delete(id: $0) })) }
+        if !gone.isEmpty {
+            leader.propose(.federation(gone.map { .delete(id: $0) }))
+        }
     }
 }

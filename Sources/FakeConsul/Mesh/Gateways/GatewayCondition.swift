@@ -11,17 +11,24 @@ struct GatewayCondition {
         static let whole = Subject()
 
         init(kind: String = "", name: String = "", section: String = "") {
-            (self.kind, self.name, self.section) = (kind, name, section)
+            self.kind = kind
+            self.name = name
+            self.section = section
         }
 
         init(_ reference: ConfigRecord) {
             self.init(
-                kind: reference.text("Kind"), name: reference.text("Name"), section: reference.text("SectionName"))
+                kind: reference.text("Kind"),
+                name: reference.text("Name"),
+                section: reference.text("SectionName")
+            )
         }
 
         var record: ConfigRecord {
             ConfigRecord(
-                "ResourceReference", [("Kind", .text(kind)), ("Name", .text(name)), ("SectionName", .text(section))])
+                "ResourceReference",
+                [("Kind", .text(kind)), ("Name", .text(name)), ("SectionName", .text(section))]
+            )
         }
 
         fileprivate var sortKey: [String] { [kind, name, section] }
@@ -29,22 +36,36 @@ struct GatewayCondition {
 
     fileprivate(set) var record: ConfigRecord
 
-    init(record: ConfigRecord) { self.record = record }
+    init(record: ConfigRecord) {
+        self.record = record
+    }
 
-    init(_ type: String, _ status: Bool, _ reason: String, _ message: String, _ subject: Subject = .whole) {
+    init(
+        _ type: String,
+        _ status: Bool,
+        _ reason: String,
+        _ message: String,
+        _ subject: Subject = .whole
+    ) {
         record = ConfigRecord(
             "Condition",
             [
-                ("Type", .text(type)), ("Status", .text(status ? "True" : "False")), ("Reason", .text(reason)),
-                ("Message", .text(message)), ("Resource", .record(subject.record)),
-            ])
+                ("Type", .text(type)),
+                ("Status", .text(status ? "True" : "False")),
+                ("Reason", .text(reason)),
+                ("Message", .text(message)),
+                ("Resource", .record(subject.record)),
+            ]
+        )
     }
 
     var type: String { record.text("Type") }
     var status: String { record.text("Status") }
     var subject: Subject { record.record("Resource").map(Subject.init) ?? .whole }
 
-    func isAbout(_ other: GatewayCondition) -> Bool { type == other.type && subject == other.subject }
+    func isAbout(_ other: GatewayCondition) -> Bool {
+        type == other.type && subject == other.subject
+    }
 
     /// Returns true if both conditions are equal, apart from their times.
     func isSame(as other: GatewayCondition) -> Bool {
@@ -52,8 +73,11 @@ struct GatewayCondition {
     }
 
     static func precedes(_ a: GatewayCondition, _ b: GatewayCondition) -> Bool {
-        let (first, second) = ([a.type] + a.subject.sortKey, [b.type] + b.subject.sortKey)
-        for (x, y) in zip(first, second) where x != y { return x.precedesInBytes(y) }
+        let first = [a.type] + a.subject.sortKey
+        let second = [b.type] + b.subject.sortKey
+        for (x, y) in zip(first, second) where x != y {
+            return x.precedesInBytes(y)
+        }
         return false
     }
 }
@@ -61,10 +85,20 @@ struct GatewayCondition {
 extension GatewayCondition {
     static let gatewayAccepted = GatewayCondition("Accepted", true, "Accepted", "gateway is valid")
     static let routeAccepted = GatewayCondition("Accepted", true, "Accepted", "route is valid")
+
     static let invalidCertificates = GatewayCondition(
-        "Accepted", false, "InvalidCertificates", "gateway references invalid certificates")
+        "Accepted",
+        false,
+        "InvalidCertificates",
+        "gateway references invalid certificates"
+    )
+
     static let noUpstreams = GatewayCondition(
-        "Accepted", false, "NoUpstreamServicesTargeted", "route must target at least one upstream service")
+        "Accepted",
+        false,
+        "NoUpstreamServicesTargeted",
+        "route must target at least one upstream service"
+    )
 
     static func invalidChain(_ message: String) -> GatewayCondition {
         GatewayCondition("Accepted", false, "InvalidDiscoveryChain", message)
@@ -74,16 +108,32 @@ extension GatewayCondition {
         guard let missing else {
             return GatewayCondition("ResolvedRefs", true, "ResolvedRefs", "resolved refs", listener)
         }
+
         return GatewayCondition(
-            "ResolvedRefs", false, "InvalidCertificateRef", "certificate \(GoQuote.quote(missing)) not found", listener)
+            "ResolvedRefs",
+            false,
+            "InvalidCertificateRef",
+            "certificate \(GoQuote.quote(missing)) not found",
+            listener
+        )
     }
 
     static func conflict(_ listener: Subject, exists: Bool) -> GatewayCondition {
         exists
             ? GatewayCondition(
-                "Conflicted", true, "RouteConflict",
-                "TCP-based listeners currently only support binding a single route", listener)
-            : GatewayCondition("Conflicted", false, "NoConflict", "listener has no route conflicts", listener)
+                "Conflicted",
+                true,
+                "RouteConflict",
+                "TCP-based listeners currently only support binding a single route",
+                listener
+            )
+            : GatewayCondition(
+                "Conflicted",
+                false,
+                "NoConflict",
+                "listener has no route conflicts",
+                listener
+            )
     }
 
     static func bound(_ parent: Subject) -> GatewayCondition {
@@ -110,7 +160,9 @@ extension [GatewayCondition] {
         for condition in conditions {
             let index = firstIndex { $0.isAbout(condition) }
             if let index {
-                if !self[index].isSame(as: condition) { self[index] = condition }
+                if !self[index].isSame(as: condition) {
+                    self[index] = condition
+                }
             } else {
                 append(condition)
             }
@@ -125,12 +177,22 @@ extension [GatewayCondition] {
     func update(_ entry: ConfigEntry, at now: Instant) -> [ConfigEntryCommand] {
         let known = entry.conditions.sorted(by: GatewayCondition.precedes)
         var next = sorted(by: GatewayCondition.precedes)
-        if next.count == known.count, zip(next, known).allSatisfy({ $0.isSame(as: $1) }) { return [] }
+        if next.count == known.count, zip(next, known).allSatisfy({ $0.isSame(as: $1) }) {
+            return []
+        }
+
         for index in next.indices where next[index].record.int("LastTransitionTime") == 0 {
             next[index].record["LastTransitionTime"] = .int(now.nanoseconds)
         }
+
         var entry = entry
-        entry.body["Status"] = .record(ConfigRecord("Status", [("Conditions", .list(next.map { .record($0.record) }))]))
+        entry.body["Status"] = .record(
+            ConfigRecord(
+                "Status",
+                [("Conditions", .list(next.map { .record($0.record) }))]
+            )
+        )
+
         return [ConfigEntryCommand(.upsertWithStatus, entry, isConditional: true)]
     }
 }

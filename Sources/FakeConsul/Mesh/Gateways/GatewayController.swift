@@ -19,19 +19,27 @@ struct GatewayController {
     }
 
     private var gateways: [ConfigEntry] { store.configEntries.list(.apiGateway) }
-    private var routes: [ConfigEntry] { store.configEntries.list(.httpRoute) + store.configEntries.list(.tcpRoute) }
+
+    private var routes: [ConfigEntry] {
+        store.configEntries.list(.httpRoute) + store.configEntries.list(.tcpRoute)
+    }
 
     func commands(after kind: ConfigKind, _ name: String) -> [ConfigEntryCommand] {
         let entry = store.configEntries[kind, name]
         switch kind {
-        case .apiGateway: return entry.map(reconcile(gateway:)) ?? deletion(ofBound: name)
+        case .apiGateway:
+            return entry.map(reconcile(gateway:)) ?? deletion(ofBound: name)
         case .boundAPIGateway:
-            if entry == nil { return orphaned(by: name) }
+            if entry == nil {
+                return orphaned(by: name)
+            }
             return store.configEntries[.apiGateway, name] == nil ? deletion(ofBound: name) : []
-        case .httpRoute, .tcpRoute: return entry.map(reconcile(route:)) ?? unbinding(of: kind, name)
+        case .httpRoute, .tcpRoute:
+            return entry.map(reconcile(route:)) ?? unbinding(of: kind, name)
         case .fileSystemCertificate, .inlineCertificate:
             return gateways.filter { $0.namesCertificate(name) }.flatMap(reconcile(gateway:))
-        default: return Self.leadsToServices(kind) ? routes.flatMap(reconcile(route:)) : []
+        default:
+            return Self.leadsToServices(kind) ? routes.flatMap(reconcile(route:)) : []
         }
     }
 
@@ -45,15 +53,18 @@ struct GatewayController {
         var conditions: [GatewayCondition] = []
         conditions.set(certificates + [areValid ? .gatewayAccepted : .invalidCertificates])
         var commands: [ConfigEntryCommand] = []
+
         for route in routes {
             var routeConditions = route.conditions
             let binding = bound.bind(route, accepted: routeConditions.holds(.routeAccepted))
             for parent in route.parents where parent.name == gateway.name {
                 routeConditions.removeAll { $0.isAbout(.bound(parent)) }
             }
+
             routeConditions.set(binding.conditions)
             commands += routeConditions.update(route, at: now)
         }
+
         conditions.set(bound.conflicts)
         return conditions.update(gateway, at: now) + commands + bound.update(earlier)
     }
@@ -67,7 +78,9 @@ struct GatewayController {
     private func orphaned(by gateway: String) -> [ConfigEntryCommand] {
         routes.flatMap { route in
             var conditions = route.conditions
-            for parent in route.parents(named: gateway) { conditions.set([.gatewayNotFound(parent)]) }
+            for parent in route.parents(named: gateway) {
+                conditions.set([.gatewayNotFound(parent)])
+            }
             return conditions.update(route, at: now)
         }
     }
@@ -84,24 +97,35 @@ struct GatewayController {
     private func reconcile(route: ConfigEntry) -> [ConfigEntryCommand] {
         var conditions: [GatewayCondition] = []
         conditions.set(route.routedServices.map { acceptance(of: route, $0) })
-        if route.routedServices.isEmpty { conditions.set([.noUpstreams]) }
+
+        if route.routedServices.isEmpty {
+            conditions.set([.noUpstreams])
+        }
+
         let isAccepted = route.conditions.holds(.routeAccepted)
         var bindings: [GatewayCondition] = []
         var commands: [ConfigEntryCommand] = []
         var changes: [ConfigEntryCommand] = []
+
         for (earlier, entry) in boundGateways {
             var bound = entry
             let binding = bound.bind(route, accepted: isAccepted)
             bindings += binding.conditions
-            if binding.didChange { changes += bound.update(earlier) }
+
+            if binding.didChange {
+                changes += bound.update(earlier)
+            }
+
             var gatewayConditions = bound.gateway.conditions
             gatewayConditions.set(bound.conflicts)
             commands += gatewayConditions.update(bound.gateway, at: now)
         }
+
         conditions.set(bindings)
         for parent in route.parents where !bindings.contains(where: { $0.subject == parent }) {
             conditions.set([.gatewayNotFound(parent)])
         }
+
         return commands + conditions.update(route, at: now) + changes
     }
 
@@ -111,8 +135,11 @@ struct GatewayController {
         do {
             let chain = try store.proposedChain(of: service, nil)
             return chain.protocolName == route.routedProtocol
-                ? .routeAccepted : .invalidChain("route protocol does not match targeted service protocol")
-        } catch { return .invalidChain(error.message) }
+                ? .routeAccepted
+                : .invalidChain("route protocol does not match targeted service protocol")
+        } catch {
+            return .invalidChain(error.message)
+        }
     }
 
     private func unbinding(of kind: ConfigKind, _ name: String) -> [ConfigEntryCommand] {
@@ -139,25 +166,39 @@ final class GatewayUpdates: LeaderDuty {
     /// True while the commands for an entry go through the log.
     private var isBusy = false
 
-    init(of leader: any Leader) { self.leader = leader }
+    init(of leader: any Leader) {
+        self.leader = leader
+    }
 
     func begin() {
         for kind in [ConfigKind.apiGateway, .httpRoute, .tcpRoute, .boundAPIGateway] {
-            for entry in leader.store.configEntries.list(kind) { add(kind, entry.name) }
+            for entry in leader.store.configEntries.list(kind) {
+                add(kind, entry.name)
+            }
         }
         processNext()
     }
 
     func applied(_ command: Command, _ result: CommandResult) {
-        guard case .configEntry(let command) = command, GatewayController.follows(command.entry.kind) else { return }
+        guard case .configEntry(let command) = command,
+            GatewayController.follows(command.entry.kind)
+        else {
+            return
+        }
+
         // A refused write changes nothing. The controller would only propose its own again, without end.
-        if case .refused = result { return }
+        if case .refused = result {
+            return
+        }
+
         add(command.entry.kind, command.entry.name)
         processNext()
     }
 
     private func add(_ kind: ConfigKind, _ name: String) {
-        if !waiting.contains(where: { $0.kind == kind && $0.name == name }) { waiting.append((kind, name)) }
+        if !waiting.contains(where: { $0.kind == kind && $0.name == name }) {
+            waiting.append((kind, name))
+        }
     }
 
     /// Processes entries until one requires writes. The rest continues when these are committed.
@@ -174,9 +215,12 @@ final class GatewayUpdates: LeaderDuty {
     /// Proposes the commands one after the other. Stops if one fails.
     private func propose(_ commands: ArraySlice<ConfigEntryCommand>) {
         guard let command = commands.first else { return }
+
         leader.propose(.configEntry(command)) { [unowned self] outcome in
             guard case .success = outcome else { return }
-            if commands.count > 1 { return propose(commands.dropFirst()) }
+            if commands.count > 1 {
+                return propose(commands.dropFirst())
+            }
             isBusy = false
             processNext()
         }

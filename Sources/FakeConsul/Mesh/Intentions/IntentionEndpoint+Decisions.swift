@@ -10,18 +10,39 @@ extension IntentionEndpoint {
         guard let side = IntentionSide(rawValue: by[0]) else {
             throw .internal("'by' parameter must be one of 'source' or 'destination'")
         }
+
         let names = call.query.all("name")
         guard !names.isEmpty else { throw .notSet("name") }
-        let entries = try names.map { (name) throws(ConsulError) in try IntentionName(name, parameter: "name") }
-        if let refusal = refusal(call, stampsErrors: true) { return refusal }
+
+        let entries = try names.map { (name) throws(ConsulError) in
+            try IntentionName(name, parameter: "name")
+        }
+        if let refusal = refusal(call, stampsErrors: true) {
+            return refusal
+        }
+
         let earlier = EarlierResult<[UInt8]>([])
-        return .read(Read(options: options, showsConsistency: true, stampsErrors: true, cacheType: "intention-match")) {
-            (view) throws(ConsulError) in
+        return .read(
+            Read(
+                options: options,
+                showsConsistency: true,
+                stampsErrors: true,
+                cacheType: "intention-match"
+            )
+        ) { (view) throws(ConsulError) in
             try view.requireConnect()
             let authorizer = try view.initialAuthorizer()
-            for entry in entries { try entry.requireOwnTenancy("match entry ") }
-            for entry in entries where !entry.name.isEmpty { try authorizer.require(.read, .intention(entry.name)) }
-            let found = entries.map { view.store.intentions(matching: $0.name, on: side, watch: &view.watch) }
+            for entry in entries {
+                try entry.requireOwnTenancy("match entry ")
+            }
+
+            for entry in entries where !entry.name.isEmpty {
+                try authorizer.require(.read, .intention(entry.name))
+            }
+
+            let found = entries.map {
+                view.store.intentions(matching: $0.name, on: side, watch: &view.watch)
+            }
             let named = SortedMap(zip(names, found).map { (key: $0, value: $1.isEmpty ? nil : $1) })
             var json = JSONWriter()
             named.write(to: &json)
@@ -42,18 +63,32 @@ extension IntentionEndpoint {
         let destination = try call.only("destination")
         let from = type == Intention.consul ? try IntentionName(source, parameter: "source") : .plain(source)
         let target = try IntentionName(destination, parameter: "destination")
-        if let refusal = refusal(call) { return refusal }
+
+        if let refusal = refusal(call) {
+            return refusal
+        }
+
         return .read(Read(options: options, isPlain: true)) { (view) throws(ConsulError) in
             try view.requireConnect()
             let authorizer = try view.authorizer()
             try from.requireOwnNamespace("source ")
             try target.requireOwnNamespace("destination ")
-            guard type == Intention.consul else { throw .internal("unsupported SourceType: \(GoQuote.quote(type))") }
-            if !target.name.isEmpty { try authorizer.require(.read, .service(target.name)) }
+            guard type == Intention.consul else {
+                throw .internal("unsupported SourceType: \(GoQuote.quote(type))")
+            }
+
+            if !target.name.isEmpty {
+                try authorizer.require(.read, .service(target.name))
+            }
+
             let intentions = view.store.intentions(matching: from.name, on: .source, watch: &view.watch)
             let decision = intentions.decision(
-                on: target.name, as: .destination, default: view.allowsByDefault(authorizer), allowingPermissions: false
+                on: target.name,
+                as: .destination,
+                default: view.allowsByDefault(authorizer),
+                allowingPermissions: false
             )
+
             return .json(["Allowed": decision.isAllowed])
         }
     }
@@ -68,12 +103,15 @@ extension IntentionEndpoint {
             _ = object.string("ClientCertSerial")
             return (target: object.string("Target"), uri: object.string("ClientCertURI"))
         }
+
         guard !asked.target.isEmpty else { throw .badRequest("Target service must be specified") }
+
         let id = try? SpiffeID(uri: String(asked.uri.prefix { $0 != "?" && $0 != "#" }))
         guard let id else { throw .badRequest("ClientCertURI not a valid Connect identifier") }
         guard case .service(_, _, let namespace, _, let client) = id else {
             throw .badRequest("ClientCertURI not a valid Service identifier")
         }
+
         let isOwn = namespace == Intention.defaultNamespace
         return .read(read(target: asked.target, client: isOwn ? client : nil, call))
     }
@@ -82,13 +120,24 @@ extension IntentionEndpoint {
     ///
     /// - Parameter client: the client's name; nil if it is in another namespace, for which there are no intentions.
     private static func read(target: String, client: String?, _ call: Call) -> Read {
-        let options = QueryOptions(datacenter: call.agent.identity.datacenter, token: call.token, useCache: true)
+        let options = QueryOptions(
+            datacenter: call.agent.identity.datacenter,
+            token: call.token,
+            useCache: true
+        )
+
         let agent = call.agent
-        return Read(options: options, cacheType: "intention-match", cacheKey: "intention-match?destination=" + target) {
-            (view) throws(ConsulError) in
+        return Read(
+            options: options,
+            cacheType: "intention-match",
+            cacheKey: "intention-match?destination=" + target
+        ) { (view) throws(ConsulError) in
             let authorizer = try view.authorizer()
             try authorizer.require(.write, .service(target))
-            guard agent.configuration.connect.isEnabled || !agent.identity.isServer else { throw .connectNotEnabled }
+            guard agent.configuration.connect.isEnabled || !agent.identity.isServer else {
+                throw .connectNotEnabled
+            }
+
             try authorizer.require(.read, .intention(target))
             let intentions = view.store.intentions(matching: target, on: .destination, watch: &view.watch)
             let match = client.flatMap { intentions.first(covering: $0, on: .source) }
@@ -97,6 +146,7 @@ extension IntentionEndpoint {
                 policy.isEmpty
                 ? (view.allowsByDefault(authorizer), "Default behavior configured by ACLs")
                 : (policy == "allow", "Default intention policy")
+
             return decision(match, default: fallback).with(.none)
         }
     }
@@ -109,17 +159,24 @@ extension IntentionEndpoint {
                 let isAllowed = intention.permissions.isEmpty && intention.isAllowed
                 return (isAllowed, "Matched \(kind) intention: \(intention.text)")
             } ?? fallback
+
         return .json(["Authorized": decision.0, "Reason": decision.1])
     }
 }
 
 extension ReadView {
-    func requireConnect() throws(ConsulError) { if !agent.configuration.connect.isEnabled { throw .connectNotEnabled } }
+    func requireConnect() throws(ConsulError) {
+        if !agent.configuration.connect.isEnabled {
+            throw .connectNotEnabled
+        }
+    }
 
     /// Returns true if services may connect to each other when no intention matches.
     func allowsByDefault(_ authorizer: Authorizer) -> Bool {
         let policy = agent.configuration.connect.defaultIntentionPolicy
-        if !policy.isEmpty, store.release.has(.checkFollowsPolicy) { return policy == "allow" }
+        if !policy.isEmpty, store.release.has(.checkFollowsPolicy) {
+            return policy == "allow"
+        }
         return authorizer.isUnrestricted || agent.requests.defaultACLPolicy == "allow"
     }
 }

@@ -5,23 +5,34 @@ extension IntentionEndpoint {
     static func createLegacy(_ call: Call) throws(ConsulError) -> Operation {
         try call.refuseNamespaces()
         var intention = try call.decode(
-            Intention.shape, orRefuse: { .internal("Failed to decode request body: \($0)") }
+            Intention.shape,
+            orRefuse: { .internal("Failed to decode request body: \($0)") }
         ) { Intention(&$0) }
+
         try refusePartitions(of: intention)
         for (name, namespace) in [
-            ("SourceNS", intention.sourceNamespace), ("DestinationNS", intention.destinationNamespace),
+            ("SourceNS", intention.sourceNamespace),
+            ("DestinationNS", intention.destinationNamespace),
         ] where !Intention.isOwn(namespace) {
             throw .badRequest("Invalid \(name)(\(namespace)): Namespaces is a Consul Enterprise feature")
         }
+
         intention.fillNamespaces()
         return try write(call, peer: intention.sourcePeer) { [intention] (view) throws(ConsulError) in
             try requireWritable(intention, in: view)
-            guard intention.id.isEmpty else { throw .internal("ID must be empty when creating a new intention") }
+            guard intention.id.isEmpty else {
+                throw .internal("ID must be empty when creating a new intention")
+            }
+
             var created = intention
             created.id = view.newID { $0.intention(id: $1) != nil }
             try created.prepareLegacy(at: view.now)
             let command = IntentionCommand(
-                operation: .create, destination: created.destinationName, source: created.source(isLegacy: true))
+                operation: .create,
+                destination: created.destinationName,
+                source: created.source(isLegacy: true)
+            )
+
             return propose(command, .id(created.id))
         }
     }
@@ -29,9 +40,14 @@ extension IntentionEndpoint {
     static func legacy(_ call: Call) throws(ConsulError) -> Operation {
         let id = call.tailText
         let options = try call.queryOptions()
-        if let refusal = refusal(call) { return refusal }
+        if let refusal = refusal(call) {
+            return refusal
+        }
+
         return single(options, isReworded: { $0 == notFound }) { (view) throws(ConsulError) in
-            if id.isEmpty { return CatalogResult(index: 0, value: nil) }
+            if id.isEmpty {
+                return CatalogResult(index: 0, value: nil)
+            }
             try requireID(id)
             return view.store.intention(id: id, watch: &view.watch)
         }
@@ -46,15 +62,22 @@ extension IntentionEndpoint {
         return try write(call, peer: intention.sourcePeer) { [intention] (view) throws(ConsulError) in
             let authorizer = try view.authorizer()
             let existing = try find(id, toDo: "modify", in: view)
-            guard authorizer.allows(.write, .intention(existing.destinationName)) else { throw .permissionDenied }
+            guard authorizer.allows(.write, .intention(existing.destinationName)) else {
+                throw .permissionDenied
+            }
+
             var updated = intention
             updated.fillNamespaces()
             guard existing.destinationName.hasSameBytes(as: updated.destinationName) else {
                 throw .internal("Cannot modify Destination partition/namespace/name for an intention once it exists.")
             }
+
             try updated.requireOwnNamespaces()
             try updated.prepareLegacy(at: view.now)
-            return propose(IntentionCommand(operation: .update, source: updated.source(isLegacy: true)), .id(id))
+            return propose(
+                IntentionCommand(operation: .update, source: updated.source(isLegacy: true)),
+                .id(id)
+            )
         }
     }
 
@@ -64,29 +87,52 @@ extension IntentionEndpoint {
             let authorizer = try view.authorizer()
             // Consul treats this as an intention without a destination, which no token may write.
             guard !id.isEmpty else { throw .permissionDenied }
+
             let existing = try find(id, toDo: "delete", in: view)
-            guard authorizer.allows(.write, .intention(existing.destinationName)) else { throw .permissionDenied }
-            return propose(IntentionCommand(operation: .delete, source: existing.source(isLegacy: true)), .bool(true))
+            guard authorizer.allows(.write, .intention(existing.destinationName)) else {
+                throw .permissionDenied
+            }
+
+            return propose(
+                IntentionCommand(operation: .delete, source: existing.source(isLegacy: true)),
+                .bool(true)
+            )
         }
     }
 
-    private static func find(_ id: String, toDo verb: String, in view: LeaderView) throws(ConsulError) -> Intention {
-        do { try requireID(id) } catch { throw .internal("Intention lookup failed: " + error.message) }
+    private static func find(
+        _ id: String,
+        toDo verb: String,
+        in view: LeaderView
+    ) throws(ConsulError) -> Intention {
+        do {
+            try requireID(id)
+        } catch {
+            throw .internal("Intention lookup failed: " + error.message)
+        }
+
         guard let found = view.store.intention(id: id)?.intention else {
             throw .internal("Cannot \(verb) non-existent intention: '\(id)'")
         }
+
         return found
     }
 
     /// Throws the error of Consul's table if the ID is not a UUID.
     private static func requireID(_ id: String) throws(ConsulError) {
-        do throws(FormatError) { _ = try UUIDText.tableKey(id) } catch {
+        do throws(FormatError) {
+            _ = try UUIDText.tableKey(id)
+        } catch {
             throw .internal("failed config entry lookup: index error: \(error.message)")
         }
     }
 
     private static func refusePartitions(of intention: Intention) throws(ConsulError) {
-        let partitions = [("destination", intention.destinationPartition), ("source", intention.sourcePartition)]
+        let partitions = [
+            ("destination", intention.destinationPartition),
+            ("source", intention.sourcePartition),
+        ]
+
         for (side, partition) in partitions where !partition.isEmpty && partition != "default" {
             throw .badRequest("Cannot specify a \(side) partition with this endpoint")
         }
@@ -100,15 +146,20 @@ extension Intention {
     }
 
     fileprivate mutating func fillNamespaces() {
-        if sourceNamespace.isEmpty { sourceNamespace = Self.defaultNamespace }
-        if destinationNamespace.isEmpty { destinationNamespace = Self.defaultNamespace }
+        if sourceNamespace.isEmpty {
+            sourceNamespace = Self.defaultNamespace
+        }
+        if destinationNamespace.isEmpty {
+            destinationNamespace = Self.defaultNamespace
+        }
     }
 
     fileprivate func requireOwnNamespaces() throws(ConsulError) {
         for (side, namespace) in [("source", sourceNamespace), ("destination", destinationNamespace)] {
             guard !Self.isOwn(namespace) else { continue }
             throw .internal(
-                "Invalid \(side) namespace \(GoQuote.quote(namespace)): Namespaces is a Consul Enterprise feature")
+                "Invalid \(side) namespace \(GoQuote.quote(namespace)): Namespaces is a Consul Enterprise feature"
+            )
         }
     }
 
@@ -116,8 +167,14 @@ extension Intention {
     fileprivate mutating func prepareLegacy(at now: Instant) throws(ConsulError) {
         createdAt = now.nanoseconds
         updatedAt = now.nanoseconds
-        if sourceType.isEmpty { sourceType = Self.consul }
+
+        if sourceType.isEmpty {
+            sourceType = Self.consul
+        }
+
         let refusals = refusals
-        if !refusals.isEmpty { throw .internal(GoMultiError.text(refusals)) }
+        if !refusals.isEmpty {
+            throw .internal(GoMultiError.text(refusals))
+        }
     }
 }

@@ -5,7 +5,8 @@
 enum IntentionEndpoint: Endpoint {
     static let routes = [
         Route("/v1/connect/intentions", (.get, list), (.post, createLegacy)),
-        Route("/v1/agent/connect/authorize", (.post, authorize)), Route("/v1/connect/intentions/match", (.get, match)),
+        Route("/v1/agent/connect/authorize", (.post, authorize)),
+        Route("/v1/connect/intentions/match", (.get, match)),
         Route("/v1/connect/intentions/check", (.get, check)),
         Route("/v1/connect/intentions/exact", (.get, exact), (.put, putExact), (.delete, deleteExact)),
         Route("/v1/connect/intentions/", (.get, legacy), (.put, updateLegacy), (.delete, deleteLegacy)),
@@ -16,7 +17,8 @@ enum IntentionEndpoint: Endpoint {
         guard !call.agent.configuration.connect.isEnabled else { return nil }
         let options = QueryOptions(datacenter: call.datacenter)
         return .read(Read(options: options, stampsErrors: stampsErrors, needsNoLeader: true)) {
-            (_) throws(ConsulError) in throw .connectNotEnabled
+            (_) throws(ConsulError) in
+            throw .connectNotEnabled
         }
     }
 
@@ -25,7 +27,11 @@ enum IntentionEndpoint: Endpoint {
     private static func list(_ call: Call) throws(ConsulError) -> Operation {
         let options = try call.queryOptions()
         try call.refuseNamespaces()
-        if let refusal = refusal(call, stampsErrors: true) { return refusal }
+
+        if let refusal = refusal(call, stampsErrors: true) {
+            return refusal
+        }
+
         return .read(Read(options: options, stampsErrors: true)) { (view) throws(ConsulError) in
             try view.requireConnect()
             let filter = try CompiledFilter.compile(options, for: Intention.self)
@@ -40,16 +46,33 @@ enum IntentionEndpoint: Endpoint {
     static func exact(_ call: Call) throws(ConsulError) -> Operation {
         try call.refuseNamespaces()
         let options = try call.queryOptions()
-        let (from, to) = (try call.only("source"), try call.only("destination"))
+        let from = try call.only("source")
+        let to = try call.only("destination")
         let source = try IntentionName(from, parameter: "source", allowsPeer: true)
         let destination = try IntentionName(to, parameter: "destination")
-        if let refusal = refusal(call) { return refusal }
+
+        if let refusal = refusal(call) {
+            return refusal
+        }
+
         return single(options, isReworded: { $0.contains(notFound) }) { (view) throws(ConsulError) in
             try source.requireOwnNamespace("", quoted: "SourceNS")
             try destination.requireOwnNamespace("", quoted: "DestinationNS")
-            let missing = [("SourceName", source.name), ("DestinationName", destination.name)].filter(\.1.isEmpty)
-            guard missing.isEmpty else { throw .internal(GoMultiError.text(missing.map { "\($0.0) is missing" })) }
-            return view.store.intention(from: source.name, peer: source.peer, to: destination.name, watch: &view.watch)
+            let missing = [
+                ("SourceName", source.name),
+                ("DestinationName", destination.name),
+            ].filter(\.1.isEmpty)
+
+            guard missing.isEmpty else {
+                throw .internal(GoMultiError.text(missing.map { "\($0.0) is missing" }))
+            }
+
+            return view.store.intention(
+                from: source.name,
+                peer: source.peer,
+                to: destination.name,
+                watch: &view.watch
+            )
         }
     }
 
@@ -57,21 +80,28 @@ enum IntentionEndpoint: Endpoint {
 
     /// Returns a read of one intention. It can block, although its answers have no index header.
     static func single(
-        _ options: QueryOptions, isReworded: @escaping (String) -> Bool,
+        _ options: QueryOptions,
+        isReworded: @escaping (String) -> Bool,
         _ find: @escaping (inout ReadView) throws(ConsulError) -> CatalogResult<Intention?>
     ) -> Operation {
         let reworded = { (error: ConsulError) -> ConsulError in
             guard error.status == .internalServerError else { return error }
-            if isReworded(error.message) { return .notFound(error.message) }
+            if isReworded(error.message) {
+                return .notFound(error.message)
+            }
             return error.message.contains("UUID") ? .badRequest(error.message) : error
         }
+
         return .read(Read(options: options, isPlain: true, countsAsQuery: true, rewords: reworded)) {
             (view) throws(ConsulError) in
             try view.requireConnect()
             let authorizer = try view.initialAuthorizer()
             let found = try find(&view)
             guard let intention = found.value else { throw .internal(notFound) }
-            guard authorizer.isUnrestricted || intention.isVisible(to: authorizer) else { throw .permissionDenied }
+            guard authorizer.isUnrestricted || intention.isVisible(to: authorizer) else {
+                throw .permissionDenied
+            }
+
             return .json(intention, index: found.index)
         }
     }
@@ -91,7 +121,11 @@ enum IntentionEndpoint: Endpoint {
             var source = intention
             source.meta = nil
             let command = IntentionCommand(
-                operation: .upsert, destination: intention.destinationName, source: source.source(isLegacy: false))
+                operation: .upsert,
+                destination: intention.destinationName,
+                source: source.source(isLegacy: false)
+            )
+
             return propose(command, .bool(true))
         }
     }
@@ -104,15 +138,23 @@ enum IntentionEndpoint: Endpoint {
             var watch = WatchSet(isRecording: false)
             let found = view.store.intention(from: source.name, to: destination.name, watch: &watch)
             guard found.value != nil else { return .reply(.bool(true)) }
+
             let command = IntentionCommand(
-                operation: .delete, destination: destination.name, source: asked.source(isLegacy: false))
+                operation: .delete,
+                destination: destination.name,
+                source: asked.source(isLegacy: false)
+            )
+
             return propose(command, .bool(true))
         }
     }
 
     /// Throws if the request changes the metadata, which belongs to the whole configuration entry. Clients may send
     /// back the existing metadata.
-    private static func checkMeta(of intention: Intention, over earlier: ConfigEntry?) throws(ConsulError) {
+    private static func checkMeta(
+        of intention: Intention,
+        over earlier: ConfigEntry?
+    ) throws(ConsulError) {
         guard let meta = intention.meta, !meta.isEmpty else { return }
         guard let earlier else { throw .internal("Meta must not be specified") }
         guard earlier.meta == meta else {
@@ -120,25 +162,30 @@ enum IntentionEndpoint: Endpoint {
         }
     }
 
-    private static func exactNames(_ call: Call) throws(ConsulError) -> (
-        source: IntentionName, destination: IntentionName
-    ) {
+    private static func exactNames(
+        _ call: Call
+    ) throws(ConsulError) -> (source: IntentionName, destination: IntentionName) {
         try call.refuseNamespaces()
         let names = try ["source", "destination"].map { (parameter) throws(ConsulError) in
             let text = try call.only(parameter)
             guard !text.isEmpty else { throw .notSet(parameter) }
             return (parameter, text)
         }
-        let parsed = try names.map { (name) throws(ConsulError) in try IntentionName(name.1, parameter: name.0) }
+
+        let parsed = try names.map { (name) throws(ConsulError) in
+            try IntentionName(name.1, parameter: name.0)
+        }
         return (parsed[0], parsed[1])
     }
 
     // MARK: Shared by all writes
 
     /// Returns a write of intentions. It goes to the primary datacenter, which replicates them to the others.
-    static func write(_ call: Call, peer: String = "", _ prepare: @escaping Write.Preparation) throws(ConsulError)
-        -> Operation
-    {
+    static func write(
+        _ call: Call,
+        peer: String = "",
+        _ prepare: @escaping Write.Preparation
+    ) throws(ConsulError) -> Operation {
         try call.refuseWithoutConnect()
         let metric = MetricsKey(.intentionApply)
         return .write(Write(datacenter: call.primaryDatacenter, token: call.token, metric: metric)) {
@@ -189,27 +236,47 @@ struct IntentionName: Sendable {
     var namespace = ""
     var name: String
 
-    static func plain(_ name: String) -> IntentionName { IntentionName(name: name) }
+    static func plain(_ name: String) -> IntentionName {
+        IntentionName(name: name)
+    }
 
-    private init(name: String) { self.name = name }
+    private init(name: String) {
+        self.name = name
+    }
 
     init(_ text: String, parameter: String, allowsPeer: Bool = false) throws(ConsulError) {
         func refuse(_ reason: String) -> ConsulError {
             .internal("\(parameter) \(GoQuote.quote(text)) is invalid: \(reason)")
         }
+
         let isPeers = text.hasPrefix(Self.peerPrefix)
-        if isPeers && !allowsPeer { throw refuse("cannot specify a peer here") }
+        if isPeers && !allowsPeer {
+            throw refuse("cannot specify a peer here")
+        }
+
         let parts = text.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
         guard parts.count <= 3 else { throw refuse("input can contain at most two '/'") }
+
         name = parts[parts.count - 1]
-        if parts.count > 1 { namespace = parts[parts.count - 2] }
+        if parts.count > 1 {
+            namespace = parts[parts.count - 2]
+        }
+
         guard isPeers else {
-            if parts.count == 3 { partition = parts[0] }
+            if parts.count == 3 {
+                partition = parts[0]
+            }
             return
         }
-        if parts.count == 1 { throw refuse("need to specify the service name as well") }
+
+        if parts.count == 1 {
+            throw refuse("need to specify the service name as well")
+        }
+
         peer = String(parts[0].dropFirst(Self.peerPrefix.count))
-        if parts.count == 2 { namespace = "" }
+        if parts.count == 2 {
+            namespace = ""
+        }
     }
 
     private static let peerPrefix = "peer:"
@@ -224,6 +291,7 @@ struct IntentionName: Sendable {
         try requireOwnNamespace(what)
         guard !partition.isEmpty, partition.lowercased() != "default" else { return }
         throw .internal(
-            "Invalid \(what)partition \(GoQuote.quote(partition)): Partitions is a Consul Enterprise feature")
+            "Invalid \(what)partition \(GoQuote.quote(partition)): Partitions is a Consul Enterprise feature"
+        )
     }
 }

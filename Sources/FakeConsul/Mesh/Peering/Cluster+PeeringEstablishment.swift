@@ -3,25 +3,34 @@
 extension LeaderView {
     /// Establishes a peering. The cluster that was given the token dials
     /// (`consul agent/rpc/peering/service.go Establish`).
-    mutating func establishPeering(with name: String, meta: StringMap?, _ token: PeeringToken) throws(ConsulError)
-        -> Prepared
-    {
+    mutating func establishPeering(
+        with name: String,
+        meta: StringMap?,
+        _ token: PeeringToken
+    ) throws(ConsulError) -> Prepared {
         try authorizer().require(.write, .peering)
         let own: String
-        do throws(ConsulError) { own = try peeringServerName() } catch {
+        do throws(ConsulError) {
+            own = try peeringServerName()
+        } catch {
             throw .internal("failed to fetch TLS materials: \(error.message)")
         }
+
         guard own != token.serverName else {
             throw .internal(
                 "cannot create a peering within the same cluster \(GoQuote.quote(own)). Refer to the "
-                    + "`exported-services` documentation if you want to export between partitions without peering")
+                    + "`exported-services` documentation if you want to export between partitions without peering"
+            )
         }
+
         let existing = store.peerings[name]
         if let existing, !existing.dials {
             throw .internal(
                 "cannot create peering with name: \(GoQuote.quote(existing.name)); there is an existing peering "
-                    + "expecting to be dialed")
+                    + "expecting to be dialed"
+            )
         }
+
         var peering = Peering(id: existing?.id ?? newPeeringID(), name: name)
         peering.meta = meta
         peering.peerCAPems = token.caPems ?? []
@@ -30,17 +39,24 @@ extension LeaderView {
         peering.peerServerName = token.serverName
         peering.peerID = token.peerID
         peering.remoteDatacenter = token.datacenter
+
         // The state is set after the secrets are exchanged, so that a bad token does not break a working peering.
         return .perform { [peering] cluster, leader, done in
             cluster.write(peering, nil, on: leader, done) {
                 cluster.exchangeSecret(
-                    of: peering, token.establishmentSecret, from: leader,
-                    until: cluster.now + Cluster.establishmentTime, done
+                    of: peering,
+                    token.establishmentSecret,
+                    from: leader,
+                    until: cluster.now + Cluster.establishmentTime,
+                    done
                 ) { secret in
                     var peering = peering
                     peering.state = .establishing
                     let change = PeeringSecretsChange(
-                        kind: .establish, secrets: PeeringSecrets(peerID: peering.id, activeStream: secret))
+                        kind: .establish,
+                        secrets: PeeringSecrets(peerID: peering.id, activeStream: secret)
+                    )
+
                     cluster.write(peering, change, on: leader, done) {
                         cluster.later(Cluster.dialTime, at: leader) { leader.peerings?.open(peering.id) }
                         done(.success(.json { json in json.object { _ in } }))
@@ -60,24 +76,38 @@ extension Cluster {
 
     /// Writes a peering, or ends its establishment with the error.
     fileprivate func write(
-        _ peering: Peering, _ secrets: PeeringSecretsChange?, on leader: Agent, _ done: @escaping Completion<Reply>,
+        _ peering: Peering,
+        _ secrets: PeeringSecretsChange?,
+        on leader: Agent,
+        _ done: @escaping Completion<Reply>,
         then proceed: @escaping () -> Void
     ) {
         propose(.peering(.write(peering, secrets)), on: leader) { outcome in
             switch outcome {
-            case .failure(let error): done(.failure(.internal("failed to write peering: \(error.message)")))
-            case .success(.refused(let message)): done(.failure(.internal("failed to write peering: \(message)")))
-            case .success: proceed()
+            case .failure(let error):
+                done(.failure(.internal("failed to write peering: \(error.message)")))
+            case .success(.refused(let message)):
+                done(.failure(.internal("failed to write peering: \(message)")))
+            case .success:
+                proceed()
             }
         }
     }
 
     /// Exchanges the token's secret for a stream secret at the other cluster. Tries each address in turn.
     fileprivate func exchangeSecret(
-        of peering: Peering, _ secret: String, from leader: Agent, until deadline: Instant, errors: [String] = [],
-        _ done: @escaping Completion<Reply>, then proceed: @escaping (String) -> Void
+        of peering: Peering,
+        _ secret: String,
+        from leader: Agent,
+        until deadline: Instant,
+        errors: [String] = [],
+        _ done: @escaping Completion<Reply>,
+        then proceed: @escaping (String) -> Void
     ) {
-        guard now < deadline else { return done(.failure(ConsulError(.serviceUnavailable, GoMultiError.text(errors)))) }
+        guard now < deadline else {
+            return done(.failure(ConsulError(.serviceUnavailable, GoMultiError.text(errors))))
+        }
+
         let addresses = peering.addressesToDial
         let address = addresses[errors.count % addresses.count]
         var granted = ""
@@ -85,16 +115,25 @@ extension Cluster {
             try view.exchangePeeringSecret(peering.peerID, secret) { granted = $0 }
         } complete: { [unowned self] error in
             guard let error else { return proceed(granted) }
+
             if error.status == .forbidden {
                 let text = "a new peering token must be generated: \(error.message)"
                 return done(.failure(ConsulError(.forbidden, text)))
             }
+
             let failure =
                 "failed to exchange peering secret through address \(GoQuote.quote(address)): \(error.message)"
             let jitter = random.peerings.duration(upTo: Self.retryPause / 4)
             later(Self.retryPause + jitter, at: leader) { [unowned self] in
                 exchangeSecret(
-                    of: peering, secret, from: leader, until: deadline, errors: errors + [failure], done, then: proceed)
+                    of: peering,
+                    secret,
+                    from: leader,
+                    until: deadline,
+                    errors: errors + [failure],
+                    done,
+                    then: proceed
+                )
             }
         }
     }
@@ -102,12 +141,17 @@ extension Cluster {
     /// Runs a write on the leader of another cluster, through the server at `address`. `complete` gets nil if it
     /// succeeded, otherwise the error as gRPC reports it.
     func askPeer(
-        at address: String, from leader: Agent, timeout: Duration, _ prepare: @escaping Write.Preparation,
+        at address: String,
+        from leader: Agent,
+        timeout: Duration,
+        _ prepare: @escaping Write.Preparation,
         complete: @escaping (ConsulError?) -> Void
     ) {
         let refusal = ConsulError.internal(
             "rpc error: code = Unavailable desc = connection error: desc = \"transport: Error while dialing: dial tcp "
-                + "\(address): connect: connection refused\"")
+                + "\(address): connect: connection refused\""
+        )
+
         guard let target = peerServer(at: address, askedBy: leader) else {
             guard requests.meetsProcesses else { return complete(refusal) }
             // Once the processes have met, the next attempt finds the server.
@@ -115,9 +159,11 @@ extension Cluster {
             return effects.append(.meet(number, agent: leader.number, address: address, .peering))
         }
         guard isHeard(target, by: leader) else { return complete(refusal) }
+
         askPeer(target, from: leader, timeout: timeout, prepare) { outcome in
             switch outcome {
-            case .success: complete(nil)
+            case .success:
+                complete(nil)
             case .failure(let error):
                 var error = error.withoutHops
                 if error.status != .forbidden {
@@ -130,37 +176,62 @@ extension Cluster {
 
     /// Has a known server of another cluster carry out a write.
     func askPeer(
-        _ target: Agent, from leader: Agent, timeout: Duration, _ prepare: @escaping Write.Preparation,
+        _ target: Agent,
+        from leader: Agent,
+        timeout: Duration,
+        _ prepare: @escaping Write.Preparation,
         complete: @escaping (RequestOutcome) -> Void
     ) {
         let caller = itself(leader, purpose: "peering")
         let write = Write(datacenter: target.identity.datacenter, token: "", prepare: prepare)
-        call(target, from: leader, .write(write), for: caller, timeout: timeout, metric: nil, complete: complete)
+        call(
+            target,
+            from: leader,
+            .write(write),
+            for: caller,
+            timeout: timeout,
+            metric: nil,
+            complete: complete
+        )
     }
 
     /// Returns the server of another datacenter that serves gRPC at the address, or nil.
     private func peerServer(at address: String, askedBy leader: Agent) -> Agent? {
         serverAgents.first { agent in
-            let (identity, ports) = (agent.identity, [agent.identity.grpcTLSPort, agent.identity.grpcPort])
+            let identity = agent.identity
+            let ports = [agent.identity.grpcTLSPort, agent.identity.grpcPort]
             guard identity.datacenter != leader.identity.datacenter else { return false }
-            return ports.compactMap { $0 }.contains { port in
-                address == "\(identity.wanAddress):\(port)" || address == "\(identity.address):\(port)"
-            }
+
+            return
+                ports
+                .compactMap { $0 }
+                .contains { port in
+                    address == "\(identity.wanAddress):\(port)" || address == "\(identity.address):\(port)"
+                }
         }
     }
 }
 
 extension LeaderView {
     /// Gives out a stream secret for the secret of a token that this cluster generated (`peerstream ExchangeSecret`).
-    fileprivate mutating func exchangePeeringSecret(_ id: String, _ secret: String, granted: @escaping (String) -> Void)
-        throws(ConsulError) -> Prepared
-    {
-        guard let existing = store.peerings.secrets(of: id), !secret.isEmpty, existing.establishment == secret else {
+    fileprivate mutating func exchangePeeringSecret(
+        _ id: String,
+        _ secret: String,
+        granted: @escaping (String) -> Void
+    ) throws(ConsulError) -> Prepared {
+        guard let existing = store.peerings.secrets(of: id),
+            !secret.isEmpty,
+            existing.establishment == secret
+        else {
             throw ConsulError(.forbidden, "invalid peering establishment secret")
         }
+
         let pending = newPeeringSecret()
         let change = PeeringSecretsChange(
-            kind: .exchange, secrets: PeeringSecrets(peerID: id, establishment: secret, pendingStream: pending))
+            kind: .exchange,
+            secrets: PeeringSecrets(peerID: id, establishment: secret, pendingStream: pending)
+        )
+
         return .propose(.peering(.writeSecrets(change))) { (result) throws(ConsulError) in
             try result.throwRefusal("failed to persist peering secret: ")
             granted(pending)

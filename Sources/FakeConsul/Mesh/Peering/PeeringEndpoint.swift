@@ -4,8 +4,10 @@
 /// over gRPC.
 enum PeeringEndpoint: Endpoint {
     static let routes = [
-        Route("/v1/peering/token", (.post, generateToken)), Route("/v1/peering/establish", (.post, establish)),
-        Route("/v1/peering/", (.get, read), (.delete, delete)), Route("/v1/peerings", (.get, list)),
+        Route("/v1/peering/token", (.post, generateToken)),
+        Route("/v1/peering/establish", (.post, establish)),
+        Route("/v1/peering/", (.get, read), (.delete, delete)),
+        Route("/v1/peerings", (.get, list)),
     ]
 
     // MARK: Reading
@@ -29,16 +31,28 @@ enum PeeringEndpoint: Endpoint {
         }
     }
 
-    private static func reading(_ call: Call, _ operation: String, _ run: @escaping Read.Run) throws(ConsulError)
-        -> Operation
-    {
+    private static func reading(
+        _ call: Call,
+        _ operation: String,
+        _ run: @escaping Read.Run
+    ) throws(ConsulError) -> Operation {
         try call.refusePartitions()
         let (asked, refusal) = call.optionsAndError()
         let options = QueryOptions(
-            datacenter: call.agent.identity.datacenter, token: asked.token, minIndex: asked.minIndex,
-            maxWait: asked.maxWait, consistency: asked.consistency == .consistent ? .consistent : .default)
-        return .read(Read(options: options, transport: .grpc, metric: MetricsKey(.peering, [operation]))) {
-            (view) throws(ConsulError) in
+            datacenter: call.agent.identity.datacenter,
+            token: asked.token,
+            minIndex: asked.minIndex,
+            maxWait: asked.maxWait,
+            consistency: asked.consistency == .consistent ? .consistent : .default
+        )
+
+        return .read(
+            Read(
+                options: options,
+                transport: .grpc,
+                metric: MetricsKey(.peering, [operation])
+            )
+        ) { (view) throws(ConsulError) in
             try call.refuseWithoutPeering()
             try view.authorizer().require(.read, .peering)
             return try run(&view).after(refusal)
@@ -47,23 +61,34 @@ enum PeeringEndpoint: Endpoint {
 
     // MARK: Writing
 
-    private static func undecodable(_ reason: String) -> ConsulError { .badRequest("Body decoding failed: " + reason) }
+    private static func undecodable(_ reason: String) -> ConsulError {
+        .badRequest("Body decoding failed: " + reason)
+    }
 
     private static func generateToken(_ call: Call) throws(ConsulError) -> Operation {
-        let asked = try call.decode(.plain("api.PeeringGenerateTokenRequest"), orRefuse: undecodable) { object in
+        let asked = try call.decode(
+            .plain("api.PeeringGenerateTokenRequest"),
+            orRefuse: undecodable
+        ) { object in
             (
-                name: object.string("PeerName"), partition: object.string("Partition"),
-                meta: object.sortedStringMap("Meta"), addresses: object.strings("ServerExternalAddresses")
+                name: object.string("PeerName"),
+                partition: object.string("Partition"),
+                meta: object.sortedStringMap("Meta"),
+                addresses: object.strings("ServerExternalAddresses")
             )
         }
+
         if asked.name.isEmpty {
             throw .badRequest("PeerName is required in the payload when generating a new peering token.")
         }
+
         try call.refusePartitions()
         try call.refuseWithoutPeering()
+
         if !asked.partition.isEmpty, asked.partition.lowercased() != "default" {
             throw .internal("Partitions are a Consul Enterprise feature")
         }
+
         try validate(name: asked.name)
         try validate(meta: asked.meta)
         return writing(call, "generate_token") { (view) throws(ConsulError) in
@@ -72,16 +97,23 @@ enum PeeringEndpoint: Endpoint {
     }
 
     private static func establish(_ call: Call) throws(ConsulError) -> Operation {
-        let asked = try call.decode(.plain("api.PeeringEstablishRequest"), orRefuse: undecodable) { object in
+        let asked = try call.decode(
+            .plain("api.PeeringEstablishRequest"),
+            orRefuse: undecodable
+        ) { object in
             let name = object.string("PeerName")
             let token = object.string("PeeringToken")
             object.ignore("Partition")
             return (name: name, token: token, meta: object.sortedStringMap("Meta"))
         }
-        if asked.name.isEmpty { throw .badRequest("PeerName is required in the payload when establishing a peering.") }
+
+        if asked.name.isEmpty {
+            throw .badRequest("PeerName is required in the payload when establishing a peering.")
+        }
         if asked.token.isEmpty {
             throw .badRequest("PeeringToken is required in the payload when establishing a peering.")
         }
+
         try call.refusePartitions()
         try call.refuseWithoutPeering()
         try validate(name: asked.name)
@@ -93,11 +125,15 @@ enum PeeringEndpoint: Endpoint {
     }
 
     private static func validate(name: String) throws(ConsulError) {
-        if let refusal = Peering.refusal(ofName: name) { throw .internal(refusal) }
+        if let refusal = Peering.refusal(ofName: name) {
+            throw .internal(refusal)
+        }
     }
 
     private static func validate(meta: StringMap?) throws(ConsulError) {
-        if let refusal = Metadata.refusal(ofNode: meta) { throw .internal("meta tags failed validation: \(refusal)") }
+        if let refusal = Metadata.refusal(ofNode: meta) {
+            throw .internal("meta tags failed validation: \(refusal)")
+        }
     }
 
     private static func delete(_ call: Call) throws(ConsulError) -> Operation {
@@ -107,12 +143,20 @@ enum PeeringEndpoint: Endpoint {
         return writing(call, "delete") { (view) throws(ConsulError) in try view.deletePeering(name) }
     }
 
-    private static func writing(_ call: Call, _ operation: String, _ prepare: @escaping Write.Preparation) -> Operation
-    {
+    private static func writing(
+        _ call: Call,
+        _ operation: String,
+        _ prepare: @escaping Write.Preparation
+    ) -> Operation {
         .write(
             Write(
-                datacenter: call.agent.identity.datacenter, token: call.token,
-                metric: MetricsKey(.peering, [operation]), transport: .grpc, prepare: prepare))
+                datacenter: call.agent.identity.datacenter,
+                token: call.token,
+                metric: MetricsKey(.peering, [operation]),
+                transport: .grpc,
+                prepare: prepare
+            )
+        )
     }
 }
 
@@ -153,7 +197,11 @@ enum ExportedServicesEndpoint: Endpoint {
     }
 
     /// Ignores `?dc`, and answers in spite of invalid parameters.
-    private static func read(_ call: Call, since: Change, _ run: @escaping Read.Run) throws(ConsulError) -> Operation {
+    private static func read(
+        _ call: Call,
+        since: Change,
+        _ run: @escaping Read.Run
+    ) throws(ConsulError) -> Operation {
         try call.refusePartitions()
         var (options, refusal) = call.optionsAndError()
         options.datacenter = call.agent.identity.datacenter

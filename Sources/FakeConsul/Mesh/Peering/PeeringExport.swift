@@ -46,13 +46,20 @@ struct PeeringExport {
             let keys = Set(names.map { KVKey($0) })
             told = told.filter { keys.contains($0.key) }
         }
+
         for name in names {
             let key = KVKey(name)
             let index = store.catalog.indexes.service(name)
-            if let known = told[key], known.index == index { continue }
+            if let known = told[key], known.index == index {
+                continue
+            }
+
             let instances = store.exportedInstances(of: name)
             let bytes = instances.binaryForm
-            if told[key]?.bytes != bytes { pending.append(.service(name, instances)) }
+            if told[key]?.bytes != bytes {
+                pending.append(.service(name, instances))
+            }
+
             told[key] = (index, bytes)
         }
     }
@@ -87,12 +94,21 @@ extension StateStore {
         guard let entry = configEntries.get(.exportedServices, "default", watch: &watch) else {
             return CatalogResult(index: index, value: [])
         }
+
         var names: [String] = []
         for service in entry.body.records("Services")
-        where service.records("Consumers").contains(where: { $0.text("Peer").hasSameBytes(as: peering.name) }) {
+        where service.records("Consumers").contains(
+            where: {
+                $0.text("Peer").hasSameBytes(as: peering.name)
+            }
+        ) {
             names += self.names(exportedAs: service.text("Name"), &index)
         }
-        if !names.isEmpty { index = max(index, catalog.kindNames.names(of: .connectEnabled).index) }
+
+        if !names.isEmpty {
+            index = max(index, catalog.kindNames.names(of: .connectEnabled).index)
+        }
+
         return CatalogResult(index: index, value: names.sortedWithoutDuplicates)
     }
 
@@ -108,6 +124,7 @@ extension StateStore {
                 exports.value[name] = ((exports.value[name] ?? []) + peers).sortedWithoutDuplicates
             }
         }
+
         return exports
     }
 
@@ -129,8 +146,11 @@ extension StateStore {
         for entry in configEntries.list(.serviceIntentions, watch: &watch) {
             imports.index = max(imports.index, entry.indexes.modify)
             let peers = entry.body.records("Sources").map { $0.text("Peer") }.filter { !$0.isEmpty }
-            if !peers.isEmpty { imports.value[entry.name] = peers.sortedWithoutDuplicates }
+            if !peers.isEmpty {
+                imports.value[entry.name] = peers.sortedWithoutDuplicates
+            }
         }
+
         return imports
     }
 
@@ -140,9 +160,12 @@ extension StateStore {
         catalog.health(of: catalog.instances(of: name)).compactMap { instance in
             let service = instance.service
             guard service.kind == .typical, !service.name.hasSuffix("-sidecar-proxy") else { return nil }
+
             return CheckServiceNode(
-                node: instance.node.value.exported, service: service.exported,
-                checks: HealthCheck.overall(of: instance).map { [$0] } ?? [])
+                node: instance.node.value.exported,
+                service: service.exported,
+                checks: HealthCheck.overall(of: instance).map { [$0] } ?? []
+            )
         }
     }
 }
@@ -152,8 +175,14 @@ extension Node {
     fileprivate var exported: Node {
         var node = self
         node.indexes = RaftIndexes()
-        if node.taggedAddresses?.isEmpty == true { node.taggedAddresses = nil }
-        if node.meta?.isEmpty == true { node.meta = nil }
+
+        if node.taggedAddresses?.isEmpty == true {
+            node.taggedAddresses = nil
+        }
+        if node.meta?.isEmpty == true {
+            node.meta = nil
+        }
+
         return node
     }
 }
@@ -165,9 +194,17 @@ extension NodeService {
         service.proxy = ConnectProxyConfig()
         service.connect = ServiceConnect()
         service.taggedAddresses?["consul-virtual"] = nil
-        if service.taggedAddresses?.isEmpty == true { service.taggedAddresses = nil }
-        if service.meta?.isEmpty == true { service.meta = nil }
-        if service.tags?.isEmpty == true { service.tags = nil }
+
+        if service.taggedAddresses?.isEmpty == true {
+            service.taggedAddresses = nil
+        }
+        if service.meta?.isEmpty == true {
+            service.meta = nil
+        }
+        if service.tags?.isEmpty == true {
+            service.tags = nil
+        }
+
         return service
     }
 }
@@ -177,6 +214,7 @@ extension HealthCheck {
     fileprivate static func overall(of instance: InstanceHealth) -> HealthCheck? {
         let checks = instance.checks.map(\.value)
         guard !checks.isEmpty else { return nil }
+
         let service = instance.service
         var check = HealthCheck(node: instance.node.value.name, id: service.id + ":overall-check")
         check.name = "overall-check"
@@ -202,19 +240,28 @@ package struct PeeredServiceFilter {
     }
 
     /// - Parameter services: the services in the answer of `/v1/exported-services` or `/v1/imported-services`.
-    package func apply(to services: [JSONValue]) -> [JSONValue] { services.filter { filter.matches(Entry(json: $0)) } }
+    package func apply(to services: [JSONValue]) -> [JSONValue] {
+        services.filter { filter.matches(Entry(json: $0)) }
+    }
 
     /// A service, or its consumers.
     private struct Entry: Filterable {
         let json: JSONValue
 
         static let filterSchema = FilterSchema(
-            ("Service", .string), ("Partition", .string), ("Namespace", .string),
-            ("Consumers", .record(FilterSchema(("Peers", .strings), ("Partitions", .strings)))))
+            ("Service", .string),
+            ("Partition", .string),
+            ("Namespace", .string),
+            ("Consumers", .record(FilterSchema(("Peers", .strings), ("Partitions", .strings))))
+        )
 
         static let importSchema = FilterSchema(
-            ("Service", .string), ("Partition", .string), ("Namespace", .string), ("SourcePeer", .string),
-            ("SourcePartition", .string))
+            ("Service", .string),
+            ("Partition", .string),
+            ("Namespace", .string),
+            ("SourcePeer", .string),
+            ("SourcePartition", .string)
+        )
 
         func filterValue(_ field: String) -> FilterValue? {
             switch field {

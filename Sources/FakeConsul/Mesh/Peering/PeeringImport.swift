@@ -15,7 +15,11 @@ final class PeeringImport {
     private var possiblyEmptyNodes: [String] = []
 
     init(
-        _ resources: [PeeringResource], of id: String, dialedAt: Instant, in cluster: Cluster, on leader: Agent,
+        _ resources: [PeeringResource],
+        of id: String,
+        dialedAt: Instant,
+        in cluster: Cluster,
+        on leader: Agent,
         _ completed: @escaping (ConsulError?) -> Void
     ) {
         self.id = id
@@ -29,21 +33,34 @@ final class PeeringImport {
     /// Writes one command after the other. A loop instead of recursion, because a write may complete at once.
     func proceed() {
         while true {
-            guard let server = leader.server, let peerings = leader.peerings,
-                peerings.isCurrent(id, dialedAt: dialedAt), let peering = server.store.peerings[id: id],
+            guard let server = leader.server,
+                let peerings = leader.peerings,
+                peerings.isCurrent(id, dialedAt: dialedAt),
+                let peering = server.store.peerings[id: id],
                 peering.isActive
-            else { return completed(.internal("peering does not exist or has been marked for deletion")) }
+            else {
+                return completed(.internal("peering does not exist or has been marked for deletion"))
+            }
             guard let command = next(for: peering, in: server.store) else {
-                if let services { peerings.imported(services, through: id) }
+                if let services {
+                    peerings.imported(services, through: id)
+                }
                 return completed(nil)
             }
+
             var isDone = false
             var isWaiting = false
             cluster.propose(command, on: leader) { [self] outcome in
-                if case .failure(let error) = outcome { return completed(error) }
+                if case .failure(let error) = outcome {
+                    return completed(error)
+                }
+
                 isDone = true
-                if isWaiting { proceed() }
+                if isWaiting {
+                    proceed()
+                }
             }
+
             guard isDone else {
                 isWaiting = true
                 return
@@ -55,7 +72,10 @@ final class PeeringImport {
     private func next(for peering: Peering, in store: StateStore) -> Command? {
         let peer = peering.name
         while true {
-            if let command = commands.popFirst() { return command }
+            if let command = commands.popFirst() {
+                return command
+            }
+
             let catalog = store.imported[peer] ?? Catalog()
             if !possiblyEmptyNodes.isEmpty {
                 let empty = possiblyEmptyNodes.filter { catalog.services(onNode: $0).isEmpty }
@@ -63,13 +83,17 @@ final class PeeringImport {
                 possiblyEmptyNodes = []
                 continue
             }
+
             switch resources.popFirst() {
-            case nil: return nil
+            case nil:
+                return nil
             case .services(let names):
                 services = names
                 let known = catalog.servicesByName.map(\.value.value.service.name).sortedWithoutDuplicates
                 let gone = known.filter { name in
-                    !names.contains { name.hasSameBytes(as: $0) || name.hasSameBytes(as: $0 + "-sidecar-proxy") }
+                    !names.contains {
+                        name.hasSameBytes(as: $0) || name.hasSameBytes(as: $0 + "-sidecar-proxy")
+                    }
                 }
                 resources = gone.map { .service($0, []) } + resources
             case .service(let name, let instances):
@@ -96,12 +120,17 @@ struct ImportDifference {
     init(of service: String, _ told: [CheckServiceNode], from peer: String, against catalog: Catalog) {
         self.peer = peer
         let stored = catalog.health(of: catalog.instances(of: service)).map(\.value)
-        let (here, there) = (Self.byNode(stored), Self.byNode(told))
+        let here = Self.byNode(stored)
+        let there = Self.byNode(told)
         var seen: Set<KVKey> = []
+
         for instance in told {
             let node = KVKey(instance.node.name)
-            if seen.insert(node).inserted { register(there[node] ?? [], over: here[node] ?? []) }
+            if seen.insert(node).inserted {
+                register(there[node] ?? [], over: here[node] ?? [])
+            }
         }
+
         remove(stored, but: there)
     }
 
@@ -112,19 +141,33 @@ struct ImportDifference {
     /// Registers what is new or changed on one node: the node itself, its instances and their checks.
     private mutating func register(_ told: [CheckServiceNode], over before: [CheckServiceNode]) {
         guard let node = told.first?.node else { return }
-        if before.last?.node.isSame(as: node) != true { commands.append(register(node)) }
+
+        if before.last?.node.isSame(as: node) != true {
+            commands.append(register(node))
+        }
+
         var checks: [HealthCheck] = []
         for instance in told {
             let known = before.last { $0.service.id.hasSameBytes(as: instance.service.id) }
-            if known?.service.isSame(as: instance.service) != true { commands.append(register(node, instance.service)) }
+            if known?.service.isSame(as: instance.service) != true {
+                commands.append(register(node, instance.service))
+            }
+
             checks += instance.checks.filter { check in
                 known?.checks.contains { $0.id.hasSameBytes(as: check.id) && $0.isSame(as: check) } != true
             }
         }
-        if !checks.isEmpty { commands.append(register(node, checks: checks)) }
+
+        if !checks.isEmpty {
+            commands.append(register(node, checks: checks))
+        }
     }
 
-    private func register(_ node: Node, _ service: NodeService? = nil, checks: [HealthCheck] = []) -> Command {
+    private func register(
+        _ node: Node,
+        _ service: NodeService? = nil,
+        checks: [HealthCheck] = []
+    ) -> Command {
         .register(RegisterCommand(node: node, service: service, checks: checks, peer: peer))
     }
 
@@ -133,13 +176,22 @@ struct ImportDifference {
         for instance in stored {
             let node = instance.node.name
             let there = told[KVKey(node)] ?? []
-            if there.isEmpty, !(unusedNodes.last?.hasSameBytes(as: node) ?? false) { unusedNodes.append(node) }
+            if there.isEmpty, !(unusedNodes.last?.hasSameBytes(as: node) ?? false) {
+                unusedNodes.append(node)
+            }
+
             guard let known = there.last(where: { $0.service.id.hasSameBytes(as: instance.service.id) }) else {
                 let command = DeregisterCommand(node: node, serviceID: instance.service.id, peer: peer)
                 commands.append(.deregister(command))
                 continue
             }
-            for check in instance.checks where !known.checks.contains(where: { $0.id.hasSameBytes(as: check.id) }) {
+
+            for check in instance.checks
+            where !known.checks.contains(
+                where: {
+                    $0.id.hasSameBytes(as: check.id)
+                }
+            ) {
                 if !check.serviceID.isEmpty {
                     commands.append(remove(check))
                 } else if !nodeChecks.contains(where: { $0.node == check.node && $0.id == check.id }) {
@@ -147,6 +199,7 @@ struct ImportDifference {
                 }
             }
         }
+
         commands += nodeChecks.map(remove)
     }
 

@@ -13,15 +13,22 @@ final class PeeringStreams: LeaderDuty {
     private var importedServices: [String: [String]] = [:]
     private var isExportScheduled = false
 
-    init(of leader: Leadership) { self.leader = leader }
+    init(of leader: Leadership) {
+        self.leader = leader
+    }
 
     /// Opens streams and finishes deletions.
     func begin() {
         // A peer may have opened a stream before.
         isExportScheduled = false
         exportLater()
+
         for peering in leader.store.peerings.all {
-            if !peering.isActive { finishDeletion(of: peering) } else if peering.dials { open(peering.id) }
+            if !peering.isActive {
+                finishDeletion(of: peering)
+            } else if peering.dials {
+                open(peering.id)
+            }
         }
     }
 
@@ -34,18 +41,32 @@ final class PeeringStreams: LeaderDuty {
         case .peering(.terminate(let id)): ended = leader.store.peerings[id: id]
         default: break
         }
-        if let ended { leader.later(.zero) { [unowned self] in finishDeletion(of: ended) } }
-        if command.changesExports { exportLater() }
+
+        if let ended {
+            leader.later(.zero) { [unowned self] in finishDeletion(of: ended) }
+        }
+        if command.changesExports {
+            exportLater()
+        }
     }
 
     /// Notifies the other ends that this leadership has ended. Those that cannot be reached find out later.
     func end() {
-        if streams.isEmpty { return }
-        let (cluster, agent) = (leader.cluster, leader.agent)
+        if streams.isEmpty {
+            return
+        }
+
+        let cluster = leader.cluster
+        let agent = leader.agent
         for other in cluster.serverAgents where other !== agent {
             let ended = other.peerings?.openStreams(to: agent) ?? []
-            guard cluster.links.passesBothWays(between: other.machine, and: agent.machine) else { continue }
-            for id in ended { cluster.later(.zero, at: other) { other.peerings?.check(id) } }
+            guard cluster.links.passesBothWays(between: other.machine, and: agent.machine) else {
+                continue
+            }
+
+            for id in ended {
+                cluster.later(.zero, at: other) { other.peerings?.check(id) }
+            }
         }
     }
 
@@ -59,12 +80,14 @@ final class PeeringStreams: LeaderDuty {
         guard let stream = streams[peering.id] else {
             return PeeringView(peering: peering, status: PeeringStreamStatus())
         }
+
         var shown = peering
         if stream.brokenAt == nil {
             shown.state = .active
         } else if !stream.error.isEmpty, peering.isActive {
             shown.state = .failing
         }
+
         var status = PeeringStreamStatus(isTracked: true)
         let heartbeat = stream.lastHeartbeat(at: leader.now)
         status.lastHeartbeat = heartbeat
@@ -80,12 +103,19 @@ final class PeeringStreams: LeaderDuty {
 
     /// Dials the other cluster, and retries until a stream is open.
     func open(_ id: String, tries: Int = 0) {
-        guard let peering = leader.store.peerings[id: id], peering.isActive, peering.dials,
-            let secret = leader.store.peerings.secrets(of: id)?.activeStream, !secret.isEmpty
-        else { return }
+        guard let peering = leader.store.peerings[id: id],
+            peering.isActive,
+            peering.dials,
+            let secret = leader.store.peerings.secrets(of: id)?.activeStream,
+            !secret.isEmpty
+        else {
+            return
+        }
+
         let addresses = peering.addressesToDial
         let address = addresses[tries % addresses.count]
-        let (agent, dialedAt) = (leader.agent, leader.now)
+        let agent = leader.agent
+        let dialedAt = leader.now
         var remote: Agent?
         let complete = leader.ifStillLeading { [unowned self] (error: ConsulError?) in
             if let error {
@@ -96,6 +126,7 @@ final class PeeringStreams: LeaderDuty {
                 export(through: id)
             }
         }
+
         leader.cluster.askPeer(at: address, from: agent, timeout: .seconds(10)) { (view) throws(ConsulError) in
             remote = view.agent
             return try view.acceptStream(peering.peerID, secret, from: agent, id, dialedAt: dialedAt)
@@ -122,6 +153,7 @@ final class PeeringStreams: LeaderDuty {
             stream.lastReceivedAt = before.lastReceivedAt
             stream.lastSentAt = before.lastSentAt
         }
+
         streams[id] = stream
     }
 
@@ -142,34 +174,57 @@ final class PeeringStreams: LeaderDuty {
         guard let stream = streams[id], stream.brokenAt == nil, let remote = stream.remote else { return }
         let peerings = remote.incarnation == stream.remoteIncarnation ? remote.peerings : nil
         let isOpen = peerings.map { $0.streams[stream.remoteID]?.brokenAt == nil } ?? false
-        if !isOpen || !leader.cluster.isHeard(remote, by: leader.agent) { markBroken(id) }
+        if !isOpen || !leader.cluster.isHeard(remote, by: leader.agent) {
+            markBroken(id)
+        }
     }
 
     /// Marks a stream as broken, and dials again soon if this end dialled it.
     private func markBroken(_ id: String) {
         guard let stream = streams[id], stream.brokenAt == nil else { return }
+
         streams[id]?.brokenAt = leader.now
         streams[id]?.error = "rpc error: code = Unavailable desc = error reading from server: EOF"
-        leader.later(Self.redialPause) { [unowned self] in if streams[id]?.dialedAt == stream.dialedAt { open(id) } }
+        leader.later(Self.redialPause) { [unowned self] in
+            if streams[id]?.dialedAt == stream.dialedAt {
+                open(id)
+            }
+        }
     }
 
     // MARK: Deletion
 
     private func finishDeletion(of peering: Peering) {
-        if let stream = streams.removeValue(forKey: peering.id), stream.brokenAt == nil { endRemotely(stream) }
-        let delete = { [unowned self] in
-            if peering.state != .terminated { leader.propose(.peering(.delete(name: peering.name))) }
+        if let stream = streams.removeValue(forKey: peering.id), stream.brokenAt == nil {
+            endRemotely(stream)
         }
-        guard let imported = leader.store.imported[peering.name], imported.nodes.count > 0 else { return delete() }
+
+        let delete = { [unowned self] in
+            if peering.state != .terminated {
+                leader.propose(.peering(.delete(name: peering.name)))
+            }
+        }
+
+        guard let imported = leader.store.imported[peering.name],
+            imported.nodes.count > 0
+        else {
+            return delete()
+        }
+
         leader.propose(.peering(.removeImports(peer: peering.name))) { outcome in
-            if case .success = outcome { delete() }
+            if case .success = outcome {
+                delete()
+            }
         }
     }
 
     /// Tells the other cluster that the peering has ended.
     private func endRemotely(_ stream: PeeringStream) {
-        let (cluster, agent, id) = (leader.cluster, leader.agent, stream.remoteID)
+        let cluster = leader.cluster
+        let agent = leader.agent
+        let id = stream.remoteID
         guard let remote = stream.remote, cluster.isHeard(remote, by: agent) else { return }
+
         cluster.askPeer(remote, from: agent, timeout: .seconds(10)) { view in
             view.agent.peerings?.streams[id] = nil
             return .propose(.peering(.terminate(id: id))) { _ in .empty }
@@ -182,41 +237,60 @@ final class PeeringStreams: LeaderDuty {
     /// Schedules an export to all peers. It runs as soon as the leader has finished its current step.
     fileprivate func exportLater() {
         guard !streams.isEmpty, !isExportScheduled else { return }
+
         isExportScheduled = true
         leader.later(.zero) { [unowned self] in
             isExportScheduled = false
-            for id in streams.keys.sorted() { export(through: id) }
+            for id in streams.keys.sorted() {
+                export(through: id)
+            }
         }
     }
 
     /// Sends what the other end of a stream does not know yet (`peerstream/subscription_manager.go`).
     private func export(through id: String) {
-        guard streams[id]?.brokenAt == nil, let peering = leader.store.peerings[id: id], peering.isActive else {
+        guard streams[id]?.brokenAt == nil,
+            let peering = leader.store.peerings[id: id],
+            peering.isActive
+        else {
             return
         }
+
         var watch = WatchSet(isRecording: false)
         let names = leader.store.exportedServices(to: peering, watch: &watch).value
         streams[id]?.export.look(at: names, in: leader.store)
+
         if !peering.dials, let addresses = try? LeaderView.serverAddresses(leader.store) {
             streams[id]?.export.look(atServers: addresses)
         }
+
         sendExports(through: id)
     }
 
     private func sendExports(through id: String) {
-        guard let stream = streams[id], stream.brokenAt == nil, let remote = stream.remote,
+        guard let stream = streams[id],
+            stream.brokenAt == nil,
+            let remote = stream.remote,
             let resources = streams[id]?.export.begin()
-        else { return }
+        else {
+            return
+        }
+
         let complete = leader.ifStillLeading { [unowned self] (outcome: RequestOutcome) in
             guard let current = streams[id], current.dialedAt == stream.dialedAt else { return }
+
             streams[id]?.export.isSending = false
             switch outcome {
             case .success:
                 streams[id]?.lastSentAt = leader.now
                 sendExports(through: id)
-            case .failure: if current.brokenAt == nil { markBroken(id) }
+            case .failure:
+                if current.brokenAt == nil {
+                    markBroken(id)
+                }
             }
         }
+
         leader.cluster.askPeer(remote, from: leader.agent, timeout: .zero) { (view) throws(ConsulError) in
             try view.takeExports(resources, of: stream.remoteID, dialedAt: stream.dialedAt, at: remote)
         } complete: {
@@ -226,12 +300,18 @@ final class PeeringStreams: LeaderDuty {
 
     // MARK: Imports
 
-    func received(through id: String) { streams[id]?.lastReceivedAt = leader.now }
+    func received(through id: String) {
+        streams[id]?.lastReceivedAt = leader.now
+    }
 
     /// Returns true unless a stream dialled later has replaced this one.
-    func isCurrent(_ id: String, dialedAt: Instant) -> Bool { streams[id].map { $0.dialedAt <= dialedAt } ?? true }
+    func isCurrent(_ id: String, dialedAt: Instant) -> Bool {
+        streams[id].map { $0.dialedAt <= dialedAt } ?? true
+    }
 
-    func imported(_ services: [String], through id: String) { importedServices[id] = services }
+    func imported(_ services: [String], through id: String) {
+        importedServices[id] = services
+    }
 }
 
 extension Agent {
@@ -246,21 +326,37 @@ extension Agent {
 extension LeaderView {
     /// Accepts a stream from the cluster that dials (`peerstream StreamResources`).
     fileprivate func acceptStream(
-        _ id: String, _ secret: String, from dialer: Agent, _ dialerID: String, dialedAt: Instant
+        _ id: String,
+        _ secret: String,
+        from dialer: Agent,
+        _ dialerID: String,
+        dialedAt: Instant
     ) throws(ConsulError) -> Prepared {
         guard let peering = store.peerings[id: id], peering.isActive else {
             throw .internal("failed to find PeerID in store")
         }
-        guard let known = store.peerings.secrets(of: id), [known.activeStream, known.pendingStream].contains(secret)
-        else { throw ConsulError(.forbidden, "invalid peering stream secret") }
+        guard let known = store.peerings.secrets(of: id),
+            [known.activeStream, known.pendingStream].contains(secret)
+        else {
+            throw ConsulError(.forbidden, "invalid peering stream secret")
+        }
+
         let agent = agent
-        agent.peerings?.add(PeeringStream(to: dialer, dialerID, at: cluster.now, dialedAt: dialedAt), of: id)
+        agent.peerings?.add(
+            PeeringStream(to: dialer, dialerID, at: cluster.now, dialedAt: dialedAt),
+            of: id
+        )
+
         if known.activeStream == secret {
             agent.peerings?.exportLater()
             return .reply(.empty)
         }
+
         let change = PeeringSecretsChange(
-            kind: .promotePending, secrets: PeeringSecrets(peerID: id, activeStream: secret))
+            kind: .promotePending,
+            secrets: PeeringSecrets(peerID: id, activeStream: secret)
+        )
+
         var dialed = peering
         dialed.remoteDatacenter = dialer.identity.datacenter
         return .propose(.peering(.write(dialed, change))) { (result) throws(ConsulError) in
@@ -271,12 +367,16 @@ extension LeaderView {
     }
 
     /// Receives resources from the other end of a stream.
-    fileprivate func takeExports(_ resources: [PeeringResource], of id: String, dialedAt: Instant, at addressee: Agent)
-        throws(ConsulError) -> Prepared
-    {
+    fileprivate func takeExports(
+        _ resources: [PeeringResource],
+        of id: String,
+        dialedAt: Instant,
+        at addressee: Agent
+    ) throws(ConsulError) -> Prepared {
         guard agent === addressee, agent.peerings?.isCurrent(id, dialedAt: dialedAt) ?? true else {
             throw .internal("the stream is closed")
         }
+
         return .perform { cluster, leader, done in
             leader.peerings?.received(through: id)
             PeeringImport(resources, of: id, dialedAt: dialedAt, in: cluster, on: leader) { error in
@@ -288,7 +388,12 @@ extension LeaderView {
     /// Marks a peering for deletion, unless it is already.
     func deletePeering(_ name: String) throws(ConsulError) -> Prepared {
         try authorizer().require(.write, .peering)
-        guard let existing = store.peerings[name], existing.state != .deleting else { return .reply(.empty) }
+        guard let existing = store.peerings[name],
+            existing.state != .deleting
+        else {
+            return .reply(.empty)
+        }
+
         var marked = Peering(id: existing.id, name: name)
         marked.state = .deleting
         marked.deletedAt = now

@@ -28,6 +28,7 @@ struct PeeringToken: Sendable {
                 json.null()
             }
         }
+
         return Base64.standard.encode(json.bytes)
     }
 }
@@ -37,13 +38,19 @@ extension PeeringToken {
     init(encoded: String) throws(ConsulError) {
         self.init()
         let bytes: [UInt8]
-        do throws(FormatError) { bytes = try Base64.standard.decode(encoded) } catch {
+        do throws(FormatError) {
+            bytes = try Base64.standard.decode(encoded)
+        } catch {
             throw ConsulError.internal("failed to decode token: \(error.message)")
         }
+
         do throws(JSONError) {
             let shape = JSONStruct.plain("structs.PeeringToken", unknownFields: .ignored)
             try JSONObjectReader.read(JSONParser.parse(bytes, .whole), shape, refusesUnknown: false) { read(&$0) }
-        } catch { throw ConsulError.internal(error.message) }
+        } catch {
+            throw ConsulError.internal(error.message)
+        }
+
         try validate()
     }
 
@@ -65,27 +72,40 @@ extension PeeringToken {
     /// `consul agent/rpc/peering/validate.go`.
     private func validate() throws(ConsulError) {
         for pem in caPems ?? [] {
-            do throws(CryptoError) { _ = try Certificate(pem: pem) } catch {
+            do throws(CryptoError) {
+                _ = try Certificate(pem: pem)
+            } catch {
                 throw ConsulError.internal("peering token invalid CA: \(error.message)")
             }
         }
+
         let addresses = (manualServerAddresses ?? []) + (serverAddresses ?? [])
-        if addresses.isEmpty { throw ConsulError.internal("peering token server addresses value is empty") }
+        if addresses.isEmpty {
+            throw ConsulError.internal("peering token server addresses value is empty")
+        }
+
         for address in addresses where !Self.isAddress(address) {
             throw ConsulError.internal("\(address) is not a valid peering server address")
         }
+
         if caPems?.isEmpty == false && serverName.isEmpty {
             throw ConsulError.internal("peering token server name value is empty")
         }
-        if peerID.isEmpty { throw ConsulError.internal("peering token peer ID value is empty") }
+        if peerID.isEmpty {
+            throw ConsulError.internal("peering token peer ID value is empty")
+        }
     }
 
     /// Returns true for a host with a port from 1 to 65535.
     private static func isAddress(_ text: String) -> Bool {
         guard let colon = text.utf8.lastIndex(of: UInt8(ascii: ":")) else { return false }
+
         let host = text[..<colon]
         let isBracketed = host.hasPrefix("[") && host.hasSuffix("]")
-        if host.utf8.contains(UInt8(ascii: ":")) && !isBracketed { return false }
+        if host.utf8.contains(UInt8(ascii: ":")) && !isBracketed {
+            return false
+        }
+
         guard let port = Int(text[text.utf8.index(after: colon)...]) else { return false }
         return (1...65535).contains(port)
     }
@@ -94,37 +114,57 @@ extension PeeringToken {
 extension LeaderView {
     /// Returns a token for another cluster, which it needs to establish a peering
     /// (`consul agent/rpc/peering/service.go GenerateToken`).
-    mutating func generatePeeringToken(for name: String, meta: StringMap?, addresses: [String]?) throws(ConsulError)
-        -> Prepared
-    {
+    mutating func generatePeeringToken(
+        for name: String,
+        meta: StringMap?,
+        addresses: [String]?
+    ) throws(ConsulError) -> Prepared {
         try authorizer().require(.write, .peering)
         guard agent.configuration.connect.isEnabled else {
             throw .internal(
-                "connect.enabled must be set to true in the server's configuration when generating peering tokens")
+                "connect.enabled must be set to true in the server's configuration when generating peering tokens"
+            )
         }
         guard agent.identity.grpcTLSPort != nil else {
             throw .internal("TLS for gRPC must be enabled when generating peering tokens")
         }
-        let (serverName, roots) = (try peeringServerName(), store.connect.roots.map(\.rootCert))
+
+        let serverName = try peeringServerName()
+        let roots = store.connect.roots.map(\.rootCert)
         let existing = store.peerings[name]
         if let existing, existing.dials {
             throw .internal(
                 "cannot create peering with name: \(GoQuote.quote(existing.name)); there is already an "
-                    + "established peering")
+                    + "established peering"
+            )
         }
+
         var peering = existing ?? Peering(id: newPeeringID(), name: name)
-        if existing == nil { peering.meta = meta }
+        if existing == nil {
+            peering.meta = meta
+        }
+
         let secret = newPeeringSecret()
         let change = PeeringSecretsChange(
-            kind: .generateToken, secrets: PeeringSecrets(peerID: peering.id, establishment: secret))
-        let (store, datacenter) = (store, agent.identity.datacenter)
+            kind: .generateToken,
+            secrets: PeeringSecrets(peerID: peering.id, establishment: secret)
+        )
+
+        let store = store
+        let datacenter = agent.identity.datacenter
         let id = peering.id
         return .propose(.peering(.write(peering, change))) { (result) throws(ConsulError) in
             try result.throwRefusal("failed to write peering: ")
             let token = PeeringToken(
-                caPems: roots, manualServerAddresses: addresses.flatMap { $0.isEmpty ? nil : $0 },
-                serverAddresses: try Self.serverAddresses(store), serverName: serverName, peerID: id,
-                establishmentSecret: secret, datacenter: datacenter)
+                caPems: roots,
+                manualServerAddresses: addresses.flatMap { $0.isEmpty ? nil : $0 },
+                serverAddresses: try Self.serverAddresses(store),
+                serverName: serverName,
+                peerID: id,
+                establishmentSecret: secret,
+                datacenter: datacenter
+            )
+
             return .json(["PeeringToken": token.encoded])
         }
     }
@@ -138,9 +178,13 @@ extension LeaderView {
         return "server.\(agent.identity.datacenter).peering.\(domain)"
     }
 
-    mutating func newPeeringID() -> String { newID { $0.peerings[id: $1] != nil } }
+    mutating func newPeeringID() -> String {
+        newID { $0.peerings[id: $1] != nil }
+    }
 
-    mutating func newPeeringSecret() -> String { newID { $0.peerings.isTaken($1) } }
+    mutating func newPeeringSecret() -> String {
+        newID { $0.peerings.isTaken($1) }
+    }
 
     /// Returns the gRPC addresses of the servers, for the other cluster: WAN addresses if set, and TLS ports if there
     /// are any.
@@ -152,14 +196,21 @@ extension LeaderView {
         let addresses = nodes.compactMap { instance -> String? in
             let address = instance.node.taggedAddresses?["wan"] ?? instance.node.address
             for name in ["grpc_tls_port", "grpc_port"] {
-                guard let port = instance.service.meta?[name].flatMap({ Int($0) }), port > 0 else { continue }
+                guard let port = instance.service.meta?[name].flatMap({ Int($0) }),
+                    port > 0
+                else {
+                    continue
+                }
                 return "\(address):\(port)"
             }
+
             return nil
         }
+
         guard !addresses.isEmpty else {
             throw .internal("a grpc bind port must be specified in the configuration for all servers")
         }
+
         return addresses
     }
 }

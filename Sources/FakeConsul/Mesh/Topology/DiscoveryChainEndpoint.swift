@@ -9,55 +9,84 @@ enum DiscoveryChainEndpoint: Endpoint {
         let name = try call.name(orRefuse: "Missing chain name")
         try call.refuseNamespaces()
         var request = ChainRequest(
-            service: name, datacenter: call.nonEmpty(call.query["compile-dc"]) ?? "", trustDomain: "")
-        if call.request.method == .post { try readOverrides(call, into: &request) }
+            service: name,
+            datacenter: call.nonEmpty(call.query["compile-dc"]) ?? "",
+            trustDomain: ""
+        )
+
+        if call.request.method == .post {
+            try readOverrides(call, into: &request)
+        }
+
         let isConnectEnabled = call.agent.configuration.connect.isEnabled
         let earlier = EarlierResult<DiscoveryChain?>(nil)
         var read = Read(
-            options: options, showsConsistency: true, stampsErrors: true, cacheType: "compiled-discovery-chain",
+            options: options,
+            showsConsistency: true,
+            stampsErrors: true,
+            cacheType: "compiled-discovery-chain",
             metric: MetricsKey(.discoveryChainGet)
         ) { [request] (view) throws(ConsulError) in
             guard isConnectEnabled else { throw .connectNotEnabled }
+
             try view.authorizer().require(.read, .service(name))
             var request = request
-            if request.datacenter.isEmpty { request.datacenter = view.agent.identity.datacenter }
+            if request.datacenter.isEmpty {
+                request.datacenter = view.agent.identity.datacenter
+            }
+
             let found = try chain(request, &view)
             let isSame = earlier.replace(by: found.chain, isFirst: view.earlierRuns == 0)
             return .json(
-                index: found.index, finding: isSame ? .unchanged : found.entries.isEmpty ? .notFound : .changed
+                index: found.index,
+                finding: isSame ? .unchanged : found.entries.isEmpty ? .notFound : .changed
             ) { json in json.object { json in json.member("Chain", found.chain) } }
         }
+
         read.bodyKey = "\(request.meshGatewayMode) \(request.connectTimeout.nanoseconds) \(request.protocolName)"
         return .read(read)
     }
 
-    private static func chain(_ request: ChainRequest, _ view: inout ReadView) throws(ConsulError) -> (
-        chain: DiscoveryChain, entries: ChainEntries, index: UInt64
-    ) {
-        do { return try view.store.discoveryChain(request, watch: &view.watch) } catch {
+    private static func chain(
+        _ request: ChainRequest,
+        _ view: inout ReadView
+    ) throws(ConsulError) -> (chain: DiscoveryChain, entries: ChainEntries, index: UInt64) {
+        do {
+            return try view.store.discoveryChain(request, watch: &view.watch)
+        } catch {
             throw .internal(error.message)
         }
     }
 
-    private static func readOverrides(_ call: Call, into request: inout ChainRequest) throws(ConsulError) {
+    private static func readOverrides(
+        _ call: Call,
+        into request: inout ChainRequest
+    ) throws(ConsulError) {
         do throws(FormatError) {
             let document = try JSONParser.parse(call.request.body)
             switch document {
-            case .null, .object: break
+            case .null, .object:
+                break
             default:
                 throw FormatError(
-                    "json: cannot unmarshal \(document.goKind) into Go value of type map[string]interface {}")
+                    "json: cannot unmarshal \(document.goKind) into Go value of type map[string]interface {}"
+                )
             }
+
             _ = try LooseObjectReader.read(document, options: .init(release: call.release)) { reader in
                 request.meshGatewayMode =
                     reader.struct("OverrideMeshGateway", or: "override_mesh_gateway") { reader in
                         reader.string("Mode", type: "structs.MeshGatewayMode")
                     } ?? ""
+
                 request.protocolName = reader.string("OverrideProtocol", or: "override_protocol")
                 request.connectTimeout =
                     reader.duration("OverrideConnectTimeout", or: "override_connect_timeout") ?? .zero
             }
-        } catch { throw .badRequest("Request decoding failed: " + error.message) }
+        } catch {
+            throw .badRequest("Request decoding failed: " + error.message)
+        }
+
         guard ["", "none", "local", "remote"].contains(request.meshGatewayMode) else {
             throw .badRequest("Invalid OverrideMeshGateway.Mode parameter")
         }

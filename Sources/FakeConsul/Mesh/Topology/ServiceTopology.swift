@@ -47,9 +47,13 @@ struct ServiceTopology {
     var isFiltered = false
 
     /// - Throws: Consul's error for an API gateway without a `bound-api-gateway` entry.
-    init(of service: String, _ kind: ServiceKind, in store: StateStore, isAllowedByDefault: Bool, watch: WatchSet)
-        throws(ConsulError)
-    {
+    init(
+        of service: String,
+        _ kind: ServiceKind,
+        in store: StateStore,
+        isAllowedByDefault: Bool,
+        watch: WatchSet
+    ) throws(ConsulError) {
         self.store = store
         self.service = service
         self.kind = kind
@@ -60,14 +64,18 @@ struct ServiceTopology {
         findDownstreams()
     }
 
-    private mutating func move(to index: UInt64) { self.index = max(self.index, index) }
+    private mutating func move(to index: UInt64) {
+        self.index = max(self.index, index)
+    }
 
     // MARK: The service itself
 
     private mutating func findProtocol() {
         switch kind {
-        case .ingressGateway: findGatewayProtocol(of: .ingressGateway)
-        case .apiGateway: findGatewayProtocol(of: .apiGateway)
+        case .ingressGateway:
+            findGatewayProtocol(of: .ingressGateway)
+        case .apiGateway:
+            findGatewayProtocol(of: .apiGateway)
         default:
             protocolName = store.protocolOfService(service, watch: &watch)
             move(to: store.configEntries.index)
@@ -100,9 +108,16 @@ struct ServiceTopology {
             }
             names += bound.linkedServices
         }
-        for name in names { upstreams.sources[KVKey(name)] = .registration }
+
+        for name in names {
+            upstreams.sources[KVKey(name)] = .registration
+        }
+
         let intentions = store.intentions(matching: service, on: .source, watch: &watch)
-        if followsIntentions { addIntended(by: intentions, asDownstreams: false, to: &names) }
+        if followsIntentions {
+            addIntended(by: intentions, asDownstreams: false, to: &names)
+        }
+
         decide(names, on: \.upstreams, by: intentions, as: .destination)
         let all = instances(of: names)
         upstreams.instances = all.filter { instance in
@@ -127,17 +142,24 @@ struct ServiceTopology {
 
     private mutating func findDownstreams() {
         var names = registeredDownstreams()
-        for name in names { downstreams.sources[KVKey(name)] = .registration }
+        for name in names {
+            downstreams.sources[KVKey(name)] = .registration
+        }
+
         let intentions = store.intentions(matching: service, on: .destination, watch: &watch)
         addIntended(by: intentions, asDownstreams: true, to: &names)
         decide(names, on: \.downstreams, by: intentions, as: .source)
         let all = instances(of: names)
         let following = Set(
             all.compactMap { instance -> KVKey? in
-                if instance.service.connect.native { return KVKey(instance.service.name) }
+                if instance.service.connect.native {
+                    return KVKey(instance.service.name)
+                }
                 guard instance.service.isTransparentProxy else { return nil }
                 return KVKey(instance.service.proxy.destinationServiceName)
-            })
+            }
+        )
+
         downstreams.instances = all.filter { instance in
             let key = KVKey(instance.service.meshName)
             return following.contains(key) || downstreams.sources[key] == .registration
@@ -150,41 +172,60 @@ struct ServiceTopology {
         var names: [String] = []
         let sources = store.servicesRouted(to: service, watch: &watch)
         move(to: max(1, store.configEntries.index))
+
         for source in sources {
             let links = store.catalog.mesh.topology.downstreams(of: source)
             for name in links.map(\.downstream) where !names.contains(where: { $0.hasSameBytes(as: name) }) {
                 names.append(name)
             }
         }
+
         for entry in store.configEntries.linking(to: service) where entry.kind == .boundAPIGateway {
             move(to: entry.indexes.modify)
             names.append(entry.name)
         }
+
         return names
     }
 
     // MARK: Both directions
 
     private mutating func decide(
-        _ names: [String], on side: WritableKeyPath<ServiceTopology, ServiceTopology.Side>, by intentions: [Intention],
+        _ names: [String],
+        on side: WritableKeyPath<ServiceTopology, ServiceTopology.Side>,
+        by intentions: [Intention],
         as other: IntentionSide
     ) {
         for name in names {
             self[keyPath: side].decisions[KVKey(name)] = intentions.decision(
-                on: name, as: other, default: isAllowedByDefault, allowingPermissions: false)
+                on: name,
+                as: other,
+                default: isAllowedByDefault,
+                allowingPermissions: false
+            )
         }
     }
 
     /// Adds the services that intentions allow to connect with this one (`intentionTopologyTxn`).
-    private mutating func addIntended(by intentions: [Intention], asDownstreams: Bool, to names: inout [String]) {
+    private mutating func addIntended(
+        by intentions: [Intention],
+        asDownstreams: Bool,
+        to names: inout [String]
+    ) {
         move(to: store.configEntries.index)
         let side = asDownstreams ? \ServiceTopology.downstreams : \ServiceTopology.upstreams
         let other: IntentionSide = asDownstreams ? .source : .destination
         for name in candidates(asDownstreams: asDownstreams)
         where !name.hasSameBytes(as: "consul") && !name.isSameName(as: service) {
             let decision = intentions.decision(
-                on: name, as: other, default: isAllowedByDefault, allowingPermissions: true)
+                on: name,
+                as: other,
+                default: isAllowedByDefault,
+                allowingPermissions: true
+            )
+
             guard decision.isAllowed, self[keyPath: side].sources[KVKey(name)] == nil else { continue }
+
             names.append(name)
             self[keyPath: side].sources[KVKey(name)] = ServiceTopology.Source(decision)
         }
@@ -195,6 +236,7 @@ struct ServiceTopology {
         let typical = store.catalog.kindNames.names(of: .typical)
         move(to: typical.index)
         var names = typical.names
+
         if asDownstreams {
             let gateways = store.catalog.kindNames.names(of: .ingressGateway)
             move(to: gateways.index)
@@ -209,6 +251,7 @@ struct ServiceTopology {
                 return hasPort ? String(parts[1]) : name
             }
         }
+
         return SortedMap(names.map { (key: $0.lowercased(), value: $0) }.reversed()).pairs.map(\.value)
     }
 
@@ -223,6 +266,7 @@ struct ServiceTopology {
                 found[CatalogKey.of(instance.node.value.name, instance.service.id)] = instance
             }
         }
+
         return found.sorted { $0.key < $1.key }.map(\.value)
     }
 }
@@ -240,12 +284,16 @@ extension StateStore {
         var found = [destination]
         var seen: Set<KVKey> = [KVKey(destination)]
         var position = 0
+
         while position < found.count {
             for entry in configEntries.linking(to: found[position]) where entry.kind.isPartOfDiscoveryChain {
-                if seen.insert(KVKey(entry.name)).inserted { found.append(entry.name) }
+                if seen.insert(KVKey(entry.name)).inserted {
+                    found.append(entry.name)
+                }
             }
             position += 1
         }
+
         return found
     }
 }
@@ -255,6 +303,7 @@ extension ServiceTopology {
         json.object { json in
             json.member("Protocol", protocolName)
             json.member("TransparentProxy", isTransparent)
+
             for (name, side) in [("Upstreams" as StaticString, upstreams), ("Downstreams", downstreams)] {
                 json.key(name)
                 json.array { json in
@@ -268,6 +317,7 @@ extension ServiceTopology {
                     }
                 }
             }
+
             json.member("FilteredByACLs", isFiltered)
         }
     }
@@ -289,8 +339,11 @@ extension ServiceTopology.Side {
 extension IntentionDecision: JSONWritable {
     func write(to json: inout JSONWriter) {
         json.members([
-            "Allowed": isAllowed, "HasPermissions": hasPermissions, "ExternalSource": externalSource,
-            "HasExact": isExact, "DefaultAllow": isAllowedByDefault,
+            "Allowed": isAllowed,
+            "HasPermissions": hasPermissions,
+            "ExternalSource": externalSource,
+            "HasExact": isExact,
+            "DefaultAllow": isAllowedByDefault,
         ])
     }
 }

@@ -23,19 +23,30 @@ enum UIMeshEndpoint: Endpoint {
             let mappings = view.store.gatewayServices(of: gateway, watch: &view.watch)
             var index = mappings.index
             var all: [GatewayBackend] = []
+
             for mapping in mappings.value {
                 let found = view.store.checkServiceNodes(mapping.service, watch: &view.watch)
                 index = max(index, found.index)
                 all += found.value.map { GatewayBackend(mapping: mapping, instance: $0) }
-                if found.value.isEmpty { all.append(GatewayBackend(mapping: mapping, instance: nil)) }
+                if found.value.isEmpty {
+                    all.append(GatewayBackend(mapping: mapping, instance: nil))
+                }
             }
+
             let seen = try view.visible(all)
             var summaries = ServiceSummaries()
             for part in seen.elements {
                 let hosts = domains.map { "\(part.mapping.service).ingress.\(options.datacenter).\($0)" }
-                summaries.add(addresses: part.mapping.addresses(defaultHosts: hosts), of: part.mapping.service)
-                if let instance = part.instance { summaries.add(instance) }
+                summaries.add(
+                    addresses: part.mapping.addresses(defaultHosts: hosts),
+                    of: part.mapping.service
+                )
+
+                if let instance = part.instance {
+                    summaries.add(instance)
+                }
             }
+
             return .json(summaries.sorted(), index: index).filtered(seen.hidesSome)
         }
     }
@@ -50,12 +61,19 @@ enum UIMeshEndpoint: Endpoint {
             var index = mappings.index
             var seen: Set<KVKey> = []
             var found: [Intention] = []
+
             for mapping in mappings.value {
-                let intentions = view.store.intentions(matching: mapping.service, on: .destination, watch: &view.watch)
+                let intentions = view.store.intentions(
+                    matching: mapping.service,
+                    on: .destination,
+                    watch: &view.watch
+                )
+
                 index = max(index, view.store.configEntries.index)
                 // Consul removes duplicates by ID. So of the intentions without an ID, only the first remains.
                 found += intentions.filter { seen.insert(KVKey($0.id)).inserted }
             }
+
             return .json(try view.visible(found), index: index)
         }
     }
@@ -67,15 +85,23 @@ enum UIMeshEndpoint: Endpoint {
         try call.refuseNamespaces()
         let name = try call.name(orRefuse: "Missing service name")
         guard call.query.has("kind") else { throw .badRequest("Missing service kind") }
+
         let kind = ServiceKind(call.query["kind"] ?? "")
         guard [.typical, .ingressGateway, .apiGateway].contains(kind) else {
             throw .badRequest("Unsupported service kind \(GoQuote.quote(kind.name))")
         }
+
         return UIEndpoint.read(options) { (view) throws(ConsulError) in
             let authorizer = try view.initialAuthorizer()
             try authorizer.require(.read, .service(name))
             var topology = try ServiceTopology(
-                of: name, kind, in: view.store, isAllowedByDefault: view.allowsByDefault(authorizer), watch: view.watch)
+                of: name,
+                kind,
+                in: view.store,
+                isAllowedByDefault: view.allowsByDefault(authorizer),
+                watch: view.watch
+            )
+
             view.watch = topology.watch
             let upstreams = try view.authorizer().visible(topology.upstreams.instances)
             let downstreams = try view.authorizer().visible(topology.downstreams.instances)
@@ -97,20 +123,29 @@ enum UIMeshEndpoint: Endpoint {
         return UIEndpoint.read(options) { (view) throws(ConsulError) in
             _ = try view.initialAuthorizer()
             guard !peer.isEmpty else { throw .internal("must provide PeerName") }
+
             let (peering, index) = view.store.peerings.get(peer, watch: &view.watch)
             guard let peering else { return .json([ServiceListing](), index: index, finding: .notFound) }
+
             let exported = view.store.exportedServices(to: peering, watch: &view.watch)
             let authorizer = try view.authorizer()
             let sees: (String) -> Bool =
-                authorizer.allows(.write, .mesh) ? { _ in true } : { authorizer.allows(.read, .service($0)) }
+                authorizer.allows(.write, .mesh)
+                ? { _ in true }
+                : {
+                    authorizer.allows(.read, .service($0))
+                }
+
             let names = exported.value.filter(sees)
             let listings = names.map { name in
                 var summary = ServiceSummary(name: name)
                 summary.datacenter = options.datacenter
                 return ServiceListing(summary: summary)
             }
+
             return .json(listings, index: exported.index).filtered(
-                names.count < exported.value.count && view.mentionsHidden)
+                names.count < exported.value.count && view.mentionsHidden
+            )
         }
     }
 }

@@ -32,12 +32,18 @@ package struct AgentClient {
     ///   - tls: the certificates for HTTPS. Files that cannot be read are refused even if the address needs none.
     ///   - variable: returns an environment variable that can name a proxy. If nil, no proxy is used.
     package init(
-        address: String, headers: [(name: String, value: String)] = [], usesTLS: Bool = false, tls: TLS = TLS(),
+        address: String,
+        headers: [(name: String, value: String)] = [],
+        usesTLS: Bool = false,
+        tls: TLS = TLS(),
         proxiesFrom variable: ((String) -> String?)? = nil
     ) throws(IOError) {
         let parts = address.cut(at: "://")
         let (scheme, rest) = parts ?? ("http", address)
-        guard ["http", "https", "unix"].contains(scheme) else { throw IOError("Unknown protocol scheme: \(scheme)") }
+        guard ["http", "https", "unix"].contains(scheme) else {
+            throw IOError("Unknown protocol scheme: \(scheme)")
+        }
+
         isUnix = scheme == "unix"
         let place = isUnix || parts == nil ? nil : rest.cut(at: "/")
         let host = place?.0 ?? rest
@@ -46,8 +52,10 @@ package struct AgentClient {
         self.headers = headers
         let isSecure = usesTLS || scheme == "https"
         var files = AgentConfiguration.TLS.Listener()
-        (files.caFile, files.caPath) = (tls.caFile, tls.caPath)
-        (files.certFile, files.keyFile) = (tls.certFile, tls.keyFile)
+        files.caFile = tls.caFile
+        files.caPath = tls.caPath
+        files.certFile = tls.certFile
+        files.keyFile = tls.keyFile
         let material = try TLSMaterial(ofClient: files)
         let name = tls.serverName.isEmpty ? host : tls.serverName
         let context = isSecure ? try TLSContext.client(files, material, verifies: tls.verifies) : nil
@@ -56,6 +64,7 @@ package struct AgentClient {
             proxy = nil
             return
         }
+
         proxy = try .configured(for: Self.withPort(host, isSecure: isSecure), usesTLS: isSecure, variable)
     }
 
@@ -86,31 +95,59 @@ package struct AgentClient {
     ///   - take: receives each piece of the body as it arrives, and returns false to hang up. If nil, the answer
     ///     contains the body.
     package func send(
-        _ method: String, _ target: String, _ body: [UInt8] = [], patience: Duration = .seconds(600), limit: Int = .max,
+        _ method: String,
+        _ target: String,
+        _ body: [UInt8] = [],
+        patience: Duration = .seconds(600),
+        limit: Int = .max,
         piece take: ((ArraySlice<UInt8>) -> Bool)? = nil
     ) throws(IOError) -> HTTPAnswer {
         let descriptor = try connect()
         defer { close(descriptor) }
         let isForwarded = proxy != nil && tls == nil
-        if proxy != nil && !isForwarded { try openTunnel(descriptor, patience) }
+        if proxy != nil && !isForwarded {
+            try openTunnel(descriptor, patience)
+        }
+
         let place = isForwarded ? url(of: target) : prefix + target
         var head = "\(method) \(place) HTTP/1.1\r\nHost: \(host)\r\nConnection: close\r\n"
-        if isForwarded { head += proxyHeader }
-        for (name, value) in headers { head += "\(name): \(value)\r\n" }
-        if !body.isEmpty { head += "Content-Type: application/json\r\n" }
+        if isForwarded {
+            head += proxyHeader
+        }
+
+        for (name, value) in headers {
+            head += "\(name): \(value)\r\n"
+        }
+
+        if !body.isEmpty {
+            head += "Content-Type: application/json\r\n"
+        }
+
         head += "Content-Length: \(body.count)\r\n\r\n"
-        let exchange = AgentExchange(address, ResponseParser(isHead: method == "HEAD"), limit: limit, patience, take)
+        let exchange = AgentExchange(
+            address,
+            ResponseParser(isHead: method == "HEAD"),
+            limit: limit,
+            patience,
+            take
+        )
+
         return try exchange.run(Array(head.utf8) + body, over: descriptor, tls)
     }
 
-    private var proxyHeader: String { proxy?.authorization.map { "Proxy-Authorization: \($0)\r\n" } ?? "" }
+    private var proxyHeader: String {
+        proxy?.authorization.map { "Proxy-Authorization: \($0)\r\n" } ?? ""
+    }
 
     private func openTunnel(_ descriptor: Int32, _ patience: Duration) throws(IOError) {
         let target = Self.withPort(address, isSecure: true)
         let request = "CONNECT \(target) HTTP/1.1\r\nHost: \(target)\r\n\(proxyHeader)\r\n"
         let exchange = AgentExchange(address, ResponseParser(isHead: true), limit: 0, patience, nil)
         let answer = try exchange.run(Array(request.utf8), over: descriptor, nil)
-        if answer.status != 200 { throw IOError("the proxy answers CONNECT with \(answer.status)") }
+
+        if answer.status != 200 {
+            throw IOError("the proxy answers CONNECT with \(answer.status)")
+        }
     }
 
     // MARK: Connecting
@@ -118,12 +155,15 @@ package struct AgentClient {
     private func connect() throws(IOError) -> Int32 {
         var failure = IOError("dial tcp: lookup \(address): no such host")
         for candidate in try candidates() {
-            do throws(SystemError) { return try connect(to: candidate) } catch {
+            do throws(SystemError) {
+                return try connect(to: candidate)
+            } catch {
                 let target = candidate.isIP ? candidate.text : address
                 let way = proxy == nil ? "" : "proxyconnect tcp: "
                 failure = IOError("\(way)dial \(isUnix ? "unix" : "tcp") \(target): connect: \(error.words)")
             }
         }
+
         throw failure
     }
 
@@ -134,22 +174,39 @@ package struct AgentClient {
             }
             return [socket]
         }
+
         do throws(IOError) {
-            let target = try HostPort(proxy?.address ?? Self.withPort(address, isSecure: tls != nil), network: "tcp")
+            let target = try HostPort(
+                proxy?.address ?? Self.withPort(address, isSecure: tls != nil),
+                network: "tcp"
+            )
+
             if let address = SocketAddress(ip: target.host.isEmpty ? "127.0.0.1" : target.host, port: target.port) {
                 return [address]
             }
+
             return try Resolver.lookUp(target.host, target.port).get()
-        } catch { throw IOError("dial tcp: \(error.message)") }
+        } catch {
+            throw IOError("dial tcp: \(error.message)")
+        }
     }
 
     private func connect(to address: SocketAddress) throws(SystemError) -> Int32 {
         let descriptor = try Sockets.open(address.family, .stream)
         do throws(SystemError) {
-            if try Sockets.connect(descriptor, to: address) { return descriptor }
+            if try Sockets.connect(descriptor, to: address) {
+                return descriptor
+            }
+
             var socket = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
-            guard try Sockets.uninterrupted({ Int(poll(&socket, 1, 10_000)) }) > 0 else { throw SystemError(ETIMEDOUT) }
-            if let error = Sockets.pendingError(descriptor) { throw error }
+            guard try Sockets.uninterrupted({ Int(poll(&socket, 1, 10_000)) }) > 0 else {
+                throw SystemError(ETIMEDOUT)
+            }
+
+            if let error = Sockets.pendingError(descriptor) {
+                throw error
+            }
+
             return descriptor
         } catch {
             close(descriptor)
@@ -172,15 +229,29 @@ private final class AgentExchange {
     private var timer: EventID?
 
     init(
-        _ address: String, _ parser: ResponseParser, limit: Int, _ patience: Duration,
+        _ address: String,
+        _ parser: ResponseParser,
+        limit: Int,
+        _ patience: Duration,
         _ take: ((ArraySlice<UInt8>) -> Bool)?
-    ) { (self.address, self.parser, self.limit, self.patience, self.take) = (address, parser, limit, patience, take) }
+    ) {
+        self.address = address
+        self.parser = parser
+        self.limit = limit
+        self.patience = patience
+        self.take = take
+    }
 
-    func run(_ request: [UInt8], over descriptor: Int32, _ tls: (context: TLSContext, serverName: String)?)
-        throws(IOError) -> HTTPAnswer
-    {
+    func run(
+        _ request: [UInt8],
+        over descriptor: Int32,
+        _ tls: (context: TLSContext, serverName: String)?
+    ) throws(IOError) -> HTTPAnswer {
         let session = tls.flatMap { TLSSession.connecting($0.context, to: $0.serverName) }
-        if tls != nil && session == nil { throw IOError("tls: out of memory") }
+        if tls != nil && session == nil {
+            throw IOError("tls: out of memory")
+        }
+
         var stream: SocketStream?
         stream = SocketStream(descriptor, loop: loop, tls: session) { [unowned self] event in
             happened(event, gotPlainHTTP: stream?.gotPlainHTTP ?? false)
@@ -196,7 +267,10 @@ private final class AgentExchange {
 
     /// Starts the timeout for the next news.
     private func wait() {
-        if let timer { loop.cancel(timer) }
+        if let timer {
+            loop.cancel(timer)
+        }
+
         timer = loop.schedule(after: patience) { [unowned self] in
             var error = IOError("\(address): no answer")
             error.isTimeout = true
@@ -205,33 +279,47 @@ private final class AgentExchange {
     }
 
     private func end(_ result: Result<HTTPAnswer, IOError>) {
-        if self.result == nil { self.result = result }
+        if self.result == nil {
+            self.result = result
+        }
         loop.stop()
     }
 
     private func happened(_ event: SocketStream.Event, gotPlainHTTP: Bool) {
         wait()
         switch event {
-        case .ready: return
-        case .received(let bytes): parser.feed(bytes)
-        case .ended: parser.end()
+        case .ready:
+            return
+        case .received(let bytes):
+            parser.feed(bytes)
+        case .ended:
+            parser.end()
         case .failed(let words):
             return end(.failure(IOError(gotPlainHTTP ? "http: server gave HTTP response to HTTPS client" : words)))
         }
+
         while result == nil {
             switch parser.next() {
-            case .head(let found): head = found
+            case .head(let found):
+                head = found
             case .body(let bytes):
                 // The closure gets the body of a successful answer, but never the text of an error.
                 if let take, head?.code == 200 {
-                    if !take(bytes[...]) { end(.success(answer)) }
+                    if !take(bytes[...]) {
+                        end(.success(answer))
+                    }
                 } else {
                     body += bytes
-                    if body.count > limit { end(.failure(IOError("\(address): the answer is too long"))) }
+                    if body.count > limit {
+                        end(.failure(IOError("\(address): the answer is too long")))
+                    }
                 }
-            case .finished: end(.success(answer))
-            case .failed(let words): end(.failure(IOError(words)))
-            case .needsMore: return
+            case .finished:
+                end(.success(answer))
+            case .failed(let words):
+                end(.failure(IOError(words)))
+            case .needsMore:
+                return
             }
         }
     }

@@ -13,14 +13,20 @@ package struct ChildProcess {
     init(_ arguments: [String], environment: [String] = Environment.all) throws(IOError) {
         let path = try Self.find(arguments.first, environment)
         let ends: (reader: Int32, writer: Int32)
-        do throws(SystemError) { ends = try Sockets.pipe(blocksWriter: true) } catch {
+        do throws(SystemError) {
+            ends = try Sockets.pipe(blocksWriter: true)
+        } catch {
             throw IOError("pipe: \(error.words)")
         }
         defer { closeDescriptor(ends.writer) }
-        do throws(IOError) { id = try Self.spawn(path, arguments, environment, output: ends.writer) } catch {
+
+        do throws(IOError) {
+            id = try Self.spawn(path, arguments, environment, output: ends.writer)
+        } catch {
             closeDescriptor(ends.reader)
             throw error
         }
+
         output = ends.reader
     }
 
@@ -29,7 +35,11 @@ package struct ChildProcess {
     /// - Parameters:
     ///   - environment: its environment variables, as `NAME=value`.
     ///   - input: a descriptor that it reads instead of our input.
-    package init(inForeground arguments: [String], environment: [String], input: Int32? = nil) throws(IOError) {
+    package init(
+        inForeground arguments: [String],
+        environment: [String],
+        input: Int32? = nil
+    ) throws(IOError) {
         let path = try Self.find(arguments.first, environment)
         id = try Self.spawn(path, arguments, environment, input: input, output: nil)
         output = -1
@@ -39,7 +49,9 @@ package struct ChildProcess {
     func read(most count: Int) -> [UInt8]? {
         do throws(SystemError) {
             return try Sockets.bytes(most: count) { LibC.read(output, $0.baseAddress, $0.count) }
-        } catch { return error.isWouldBlock ? nil : [] }
+        } catch {
+            return error.isWouldBlock ? nil : []
+        }
     }
 
     /// Returns the exit status, or nil while the command runs.
@@ -57,43 +69,69 @@ package struct ChildProcess {
 
     /// Waits for the command to end, and reports its exit status, or -1 after a signal. Most commands end when they
     /// close their output. For the others, this polls with increasing delays.
-    func collect(on loop: EventLoop, pause: Duration = .milliseconds(1), _ tell: @escaping (_ status: Int32) -> Void) {
-        if let status = collectStatus(afterSignal: { _ in -1 }) { return tell(status) }
+    func collect(
+        on loop: EventLoop,
+        pause: Duration = .milliseconds(1),
+        _ tell: @escaping (_ status: Int32) -> Void
+    ) {
+        if let status = collectStatus(afterSignal: { _ in -1 }) {
+            return tell(status)
+        }
         loop.schedule(after: pause) { collect(on: loop, pause: min(pause * 2, Self.longestPause), tell) }
     }
 
     private static let longestPause = Duration.milliseconds(50)
 
     /// Kills the command and its children.
-    func kill() { Self.send(SIGKILL, to: -id) }
+    func kill() {
+        Self.send(SIGKILL, to: -id)
+    }
 
     /// - Parameter id: a process, or a process group as a negative number.
-    package static func send(_ signal: Int32, to id: pid_t) { _ = LibC.kill(id, signal) }
+    package static func send(_ signal: Int32, to id: pid_t) {
+        _ = LibC.kill(id, signal)
+    }
 
     /// Finds a command like Go's `exec.LookPath`, but with the PATH of the given environment.
     private static func find(_ name: String?, _ environment: [String]) throws(IOError) -> String {
         guard let name else { throw IOError("need an executable to run") }
-        if name.utf8.contains(UInt8(ascii: "/")) { return name }
+
+        if name.utf8.contains(UInt8(ascii: "/")) {
+            return name
+        }
+
         let path = environment.first { $0.hasPrefix("PATH=") }?.dropFirst(5) ?? ""
         for folder in path.split(separator: ":", omittingEmptySubsequences: false) {
             let candidate = "\(folder.isEmpty ? "." : folder)/\(name)"
             var status = stat()
-            if stat(candidate, &status) == 0, status.st_mode & S_IFMT == S_IFREG, access(candidate, X_OK) == 0 {
+            if stat(candidate, &status) == 0,
+                status.st_mode & S_IFMT == S_IFREG,
+                access(candidate, X_OK) == 0
+            {
                 return candidate
             }
         }
+
         throw IOError("exec: \(GoQuote.quote(name)): executable file not found in $PATH")
     }
 
     private static func spawn(
-        _ path: String, _ arguments: [String], _ environment: [String], input: Int32? = nil, output: Int32?
+        _ path: String,
+        _ arguments: [String],
+        _ environment: [String],
+        input: Int32? = nil,
+        output: Int32?
     ) throws(IOError) -> pid_t {
         var actions = Platform.emptySpawnActions
         var attributes = Platform.emptySpawnAttributes
         posix_spawn_file_actions_init(&actions)
         posix_spawnattr_init(&attributes)
         var flags = POSIX_SPAWN_SETSIGMASK
-        if let input { posix_spawn_file_actions_adddup2(&actions, input, 0) }
+
+        if let input {
+            posix_spawn_file_actions_adddup2(&actions, input, 0)
+        }
+
         if let output {
             posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0)
             posix_spawn_file_actions_adddup2(&actions, output, 1)
@@ -101,6 +139,7 @@ package struct ChildProcess {
             posix_spawnattr_setpgroup(&attributes, 0)
             flags |= POSIX_SPAWN_SETPGROUP
         }
+
         var noSignals = sigset_t()
         sigemptyset(&noSignals)
         posix_spawnattr_setsigmask(&attributes, &noSignals)
@@ -109,9 +148,15 @@ package struct ChildProcess {
             posix_spawn_file_actions_destroy(&actions)
             posix_spawnattr_destroy(&attributes)
         }
+
         let words = arguments.map { strdup($0) }
         let variables = environment.map { strdup($0) }
-        defer { for text in words + variables { free(text) } }
+        defer {
+            for text in words + variables {
+                free(text)
+            }
+        }
+
         var id: pid_t = 0
         let code = posix_spawn(&id, path, &actions, &attributes, words + [nil], variables + [nil])
         guard code == 0 else { throw IOError("fork/exec \(path): \(SystemError(code).words)") }
@@ -127,16 +172,24 @@ package enum Tool {
     ///   - arguments: the program's name or path, and its arguments.
     ///   - files: temporary files for the program. The last argument is the name of one of them.
     /// - Returns: the exit status, and what it wrote to standard output and standard error.
-    package static func run(_ arguments: [String], on files: [(name: String, content: [UInt8])] = []) throws(IOError)
-        -> (status: Int32, output: String)
-    {
+    package static func run(
+        _ arguments: [String],
+        on files: [(name: String, content: [UInt8])] = []
+    ) throws(IOError) -> (status: Int32, output: String) {
         guard !files.isEmpty else { return try run(arguments) }
+
         let folder = try makeFolder()
         defer {
-            for file in files { unlink("\(folder)/\(file.name)") }
+            for file in files {
+                unlink("\(folder)/\(file.name)")
+            }
             rmdir(folder)
         }
-        for file in files { try Files.replace("\(folder)/\(file.name)", with: file.content, syncs: false) }
+
+        for file in files {
+            try Files.replace("\(folder)/\(file.name)", with: file.content, syncs: false)
+        }
+
         return try run(arguments.dropLast() + ["\(folder)/\(arguments.last ?? "")"])
     }
 
@@ -157,11 +210,18 @@ package enum Tool {
                 poll(&event, 1, -1)
                 continue
             }
-            if bytes.isEmpty { break }
+
+            if bytes.isEmpty {
+                break
+            }
+
             output += bytes
         }
+
         while true {
-            if let status = child.collectStatus() { return (status, String(decoding: output, as: UTF8.self)) }
+            if let status = child.collectStatus() {
+                return (status, String(decoding: output, as: UTF8.self))
+            }
             usleep(1_000)
         }
     }
@@ -177,7 +237,9 @@ package enum Environment {
 
     package static var all: [String] {
         var variables: [String] = []
-        while let variable = environ[variables.count] { variables.append(String(cString: variable)) }
+        while let variable = environ[variables.count] {
+            variables.append(String(cString: variable))
+        }
         return variables
     }
 }

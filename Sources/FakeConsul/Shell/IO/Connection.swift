@@ -26,8 +26,16 @@ final class Connection: ReadinessHandler {
     let listener: ListenerID
     /// True if the server flushes this connection at the end of the turn.
     var isActive = false
+
     /// The serial number of the request that the core is handling, or 0.
-    private(set) var outstanding: UInt64 = 0 { didSet { if outstanding == 0 { request = nil } } }
+    private(set) var outstanding: UInt64 = 0 {
+        didSet {
+            if outstanding == 0 {
+                request = nil
+            }
+        }
+    }
+
     private(set) var request: Request?
 
     private let descriptor: Int32
@@ -80,17 +88,30 @@ final class Connection: ReadinessHandler {
     /// - Parameter isAdmitted: false if the client has too many connections. It then gets an error after the TLS
     ///   handshake.
     init(
-        _ descriptor: Int32, _ slot: Int32, _ address: SocketAddress, _ listener: ListenerID,
-        _ options: HTTPServer.ListenOptions, isAdmitted: Bool, server: HTTPServer
+        _ descriptor: Int32,
+        _ slot: Int32,
+        _ address: SocketAddress,
+        _ listener: ListenerID,
+        _ options: HTTPServer.ListenOptions,
+        isAdmitted: Bool,
+        server: HTTPServer
     ) {
-        (self.descriptor, self.slot, self.server, self.listener) = (descriptor, slot, server, listener)
+        self.descriptor = descriptor
+        self.slot = slot
+        self.server = server
+        self.listener = listener
         client = address.host
         limiter = isAdmitted ? options.limiter : nil
         secure = options.tls?.accept()
         parser = RequestParser(remoteAddress: address.text, maxHeadBytes: options.maxHeadBytes)
         waitingSince = server.loop.now
-        if let timeouts = server.service.readTimeouts(at: listener) { enforce(timeouts) }
+
+        if let timeouts = server.service.readTimeouts(at: listener) {
+            enforce(timeouts)
+        }
+
         guard let tls = options.tls else { return }
+
         let limit = isAdmitted ? tls.timeout : Self.refusalTime
         handshakeTimer = server.loop.schedule(after: limit) { [weak self] in self?.isLate() }
     }
@@ -107,14 +128,25 @@ final class Connection: ReadinessHandler {
     // MARK: Reading
 
     func ready(_ readiness: Readiness) {
-        if life == .closed || life == .abandoned { return }
-        if readiness.contains(.failed) { return die() }
-        if readiness.contains(.writable) && unsent > 0 { server.activate(self) }
+        if life == .closed || life == .abandoned {
+            return
+        }
+        if readiness.contains(.failed) {
+            return die()
+        }
+        if readiness.contains(.writable) && unsent > 0 {
+            server.activate(self)
+        }
+
         guard !readiness.isDisjoint(with: [.readable, .inputEnded]) else { return }
+
         canRead = !inputHasEnded
         endIsAnnounced = endIsAnnounced || readiness.contains(.inputEnded)
         read()
-        if life == .open { server.activate(self) }
+
+        if life == .open {
+            server.activate(self)
+        }
     }
 
     /// Reads the available input and hands over complete requests. After a short read, the socket is usually empty. But
@@ -123,16 +155,27 @@ final class Connection: ReadinessHandler {
         var budget = Self.readBudget
         while canRead && life != .closed && life != .abandoned && wantsInput {
             guard let count = readOnce() else { return }
-            if count < server.loop.scratch.count && !endIsAnnounced { canRead = false }
-            if life == .lingering { continue }
+
+            if count < server.loop.scratch.count && !endIsAnnounced {
+                canRead = false
+            }
+            if life == .lingering {
+                continue
+            }
+
             handOver()
             budget -= count
-            if budget <= 0 { return }
+
+            if budget <= 0 {
+                return
+            }
         }
     }
 
     private var wantsInput: Bool {
-        if life == .lingering || parser.bufferedCount < Self.readAhead { return true }
+        if life == .lingering || parser.bufferedCount < Self.readAhead {
+            return true
+        }
         return outstanding == 0 && !isHeldBack
     }
 
@@ -140,30 +183,44 @@ final class Connection: ReadinessHandler {
     private func readOnce() -> Int? {
         do throws(SystemError) {
             let count = try Sockets.receive(descriptor, into: server.loop.scratch)
-            if count == 0 { endInput() }
-            if count > 0 && life == .open { take(UnsafeRawBufferPointer(rebasing: server.loop.scratch[..<count])) }
+            if count == 0 {
+                endInput()
+            }
+            if count > 0 && life == .open {
+                take(UnsafeRawBufferPointer(rebasing: server.loop.scratch[..<count]))
+            }
+
             return count > 0 ? count : nil
         } catch {
             canRead = false
-            if !error.isWouldBlock { die() }
+            if !error.isWouldBlock {
+                die()
+            }
             return nil
         }
     }
 
     private func take(_ bytes: UnsafeRawBufferPointer) {
-        if isBetweenRequests { (isBetweenRequests, waitingSince) = (false, server.loop.now) }
+        if isBetweenRequests {
+            isBetweenRequests = false
+            waitingSince = server.loop.now
+        }
+
         guard let secure else { return parser.feed(bytes) }
+
         if !hasBegun, let answer = TLSAcceptor.answerToPlainHTTP(bytes) {
             hasBegun = true
             _ = try? Sockets.send(descriptor, answer)
             return fail("client sent an HTTP request to an HTTPS server")
         }
+
         hasBegun = true
         switch secure.receive(bytes, { parser.feed($0) }) {
         case .goesOn: break
         case .ended: endInput()
         case .failed(let reason): return fail(reason)
         }
+
         if limiter == nil && secure.isEstablished && ending == .none {
             output += ConnectionLimiter.refusal
             ending = .close
@@ -172,8 +229,13 @@ final class Connection: ReadinessHandler {
 
     /// Ends the connection after a TLS error, once any alert has been sent.
     private func fail(_ reason: String) {
-        if secure?.isEstablished == false { server.service.handshakeFailed(with: client, reason, at: listener) }
-        if outstanding != 0 { _ = server.service.clientHungUp(id) }
+        if secure?.isEstablished == false {
+            server.service.handshakeFailed(with: client, reason, at: listener)
+        }
+        if outstanding != 0 {
+            _ = server.service.clientHungUp(id)
+        }
+
         outstanding = 0
         ending = .linger
         server.activate(self)
@@ -195,6 +257,7 @@ final class Connection: ReadinessHandler {
             let limit = isBetweenRequests ? timeouts.idle : parser.isReadingHead ? timeouts.head : timeouts.request
             delay = min(delay, limit - (server.loop.now - waitingSince))
         }
+
         guard delay > .zero else { return close() }
         readTimer = server.loop.schedule(after: delay) { [weak self] in self?.enforce(timeouts) }
     }
@@ -202,7 +265,11 @@ final class Connection: ReadinessHandler {
     private func endInput() {
         canRead = false
         inputHasEnded = true
-        if life == .lingering { return close() }
+
+        if life == .lingering {
+            return close()
+        }
+
         parser.end()
         handOver()
     }
@@ -214,16 +281,23 @@ final class Connection: ReadinessHandler {
         isHeldBack = false
         while outstanding == 0, life == .open, ending == .none {
             isHeldBack = unsent >= Self.outputHighWater
-            if isHeldBack { return }
+            if isHeldBack {
+                return
+            }
+
             switch parser.next(bodyLimit: { server.service.bodyLimit(for: $0, at: listener) }) {
             case .needsMore:
-                if inputHasEnded { ending = .close }
+                if inputHasEnded {
+                    ending = .close
+                }
                 return
-            case .sendContinue: output.append("HTTP/1.1 100 Continue\r\n\r\n")
+            case .sendContinue:
+                output.append("HTTP/1.1 100 Continue\r\n\r\n")
             case .refused(let refusal):
                 output += refusal.bytes
                 ending = .linger
-            case .request(let request, let framing): begin(request, framing)
+            case .request(let request, let framing):
+                begin(request, framing)
             }
         }
     }
@@ -231,9 +305,16 @@ final class Connection: ReadinessHandler {
     private func begin(_ request: Request, _ framing: MessageFraming) {
         self.framing = framing
         answersAfterHangUp = false
-        if let timer = handshakeTimer.take() { server.loop.cancel(timer) }
+
+        if let timer = handshakeTimer.take() {
+            server.loop.cancel(timer)
+        }
+
         outstanding = server.nextSerial()
-        if let answer = request.asteriskFormResponse { return respond(answer) }
+        if let answer = request.asteriskFormResponse {
+            return respond(answer)
+        }
+
         self.request = request
         server.service.received(request, id: id, at: listener)
     }
@@ -241,11 +322,15 @@ final class Connection: ReadinessHandler {
     /// Handles waiting requests at the end of a turn, and reports hang-ups.
     func goOn() {
         guard life == .open else { return }
+
         if outstanding == 0 {
             handOver()
             read()
         }
-        if (inputHasEnded || endIsAnnounced) && outstanding != 0 && !answersAfterHangUp { reportHangUp() }
+
+        if (inputHasEnded || endIsAnnounced) && outstanding != 0 && !answersAfterHangUp {
+            reportHangUp()
+        }
     }
 
     /// Reports a hang-up only after the core's turn, so a client that half-closes still gets any answer that is ready.
@@ -261,12 +346,18 @@ final class Connection: ReadinessHandler {
 
     private var writer: ResponseWriter { ResponseWriter(framing: framing, date: server.date) }
 
-    func respond(_ response: Response) { finish(stays: writer.write(response, into: &output)) }
+    func respond(_ response: Response) {
+        finish(stays: writer.write(response, into: &output))
+    }
 
     /// Sends the head of a streamed answer. The body follows in pieces.
     func beginStream(_ response: Response) {
-        if life == .abandoned { return close() }
+        if life == .abandoned {
+            return close()
+        }
+
         guard !streamIsOpen else { return }
+
         streamIsOpen = true
         streamHasLength = response.headers[.contentLength] != nil
         staysAfterStream = writer.begin(response, into: &output)
@@ -274,7 +365,8 @@ final class Connection: ReadinessHandler {
     }
 
     /// Returns false if the piece was dropped because the client reads too slowly.
-    @discardableResult func sendPiece(_ bytes: [UInt8]) -> Bool {
+    @discardableResult
+    func sendPiece(_ bytes: [UInt8]) -> Bool {
         guard streamIsOpen, unsent < Self.streamHighWater else { return false }
         writer.writePiece(bytes, hasLength: streamHasLength, into: &output)
         server.activate(self)
@@ -291,27 +383,39 @@ final class Connection: ReadinessHandler {
     /// Ends a request with a hang-up instead of a normal answer. Some kinds still send the answer, or a part of it.
     func hangUp(_ manner: HangUp, _ response: Response = Response()) {
         switch manner {
-        case .reset: reset()
+        case .reset:
+            reset()
         case .answerAndClose:
             _ = writer.write(response, into: &output)
             finish(stays: false)
         case .garbage(let bytes):
             output += bytes
             finish(stays: false)
-        case .emptyReply: finish(stays: false)
+        case .emptyReply:
+            finish(stays: false)
         case .truncated(let count), .resetWithin(let count):
             _ = writer.write(response, into: &output)
             output.removeLast(min(output.count, max(0, response.body.count - max(0, count))))
             finish(stays: false)
-            if case .resetWithin = manner { ending = .reset }
+            if case .resetWithin = manner {
+                ending = .reset
+            }
         }
     }
 
     private func finish(stays: Bool) {
         outstanding = 0
-        if life == .abandoned { return close() }
-        (isBetweenRequests, waitingSince) = (parser.isIdle, server.loop.now)
-        if !stays { ending = framing.mustClose ? .linger : .close }
+        if life == .abandoned {
+            return close()
+        }
+
+        isBetweenRequests = parser.isIdle
+        waitingSince = server.loop.now
+
+        if !stays {
+            ending = framing.mustClose ? .linger : .close
+        }
+
         server.activate(self)
     }
 
@@ -320,11 +424,22 @@ final class Connection: ReadinessHandler {
     /// Sends as much output as the socket accepts. The rest follows once the client has read.
     func flush() {
         guard life == .open else { return }
-        do throws(SystemError) { guard try sendOutput() else { return } } catch {
-            if !error.isWouldBlock { die() }
+
+        do throws(SystemError) {
+            guard try sendOutput() else { return }
+        } catch {
+            if !error.isWouldBlock {
+                die()
+            }
             return
         }
-        if output.capacity > 2048 { output = [] } else { output.removeAll(keepingCapacity: true) }
+
+        if output.capacity > 2048 {
+            output = []
+        } else {
+            output.removeAll(keepingCapacity: true)
+        }
+
         end()
         if life == .open && outstanding == 0 && (isHeldBack || canRead) {
             server.loop.later { [weak self] in self?.resume() }
@@ -336,10 +451,16 @@ final class Connection: ReadinessHandler {
         if let secure {
             secure.send(output)
             output.removeAll(keepingCapacity: true)
-            if ending == .close || ending == .linger { secure.sendCloseNotify() }
+            if ending == .close || ending == .linger {
+                secure.sendCloseNotify()
+            }
             return try secure.flush(to: descriptor)
         }
-        while sent < output.count { sent += try Sockets.send(descriptor, output, from: sent) }
+
+        while sent < output.count {
+            sent += try Sockets.send(descriptor, output, from: sent)
+        }
+
         sent = 0
         return true
     }
@@ -347,20 +468,27 @@ final class Connection: ReadinessHandler {
     /// Continues with input that waited for the output to drain, or for other connections to have their turn.
     private func resume() {
         goOn()
-        if life == .open { server.activate(self) }
+        if life == .open {
+            server.activate(self)
+        }
     }
 
     private func end() {
         switch ending {
-        case .none: return
-        case .close: close()
+        case .none:
+            return
+        case .close:
+            close()
         case .linger:
-            if inputHasEnded { return close() }
+            if inputHasEnded {
+                return close()
+            }
             Sockets.endOutput(descriptor)
             life = .lingering
             server.loop.schedule(after: Self.lingerTime) { [weak self] in self?.close() }
             read()
-        case .reset: server.loop.schedule(after: Self.resetDelay) { [weak self] in self?.reset() }
+        case .reset:
+            server.loop.schedule(after: Self.resetDelay) { [weak self] in self?.reset() }
         }
     }
 
@@ -371,24 +499,41 @@ final class Connection: ReadinessHandler {
             server.loop.close(descriptor)
             return
         }
+
         outstanding = 0
         close()
     }
 
     /// Ends the connection at once, with a RST.
     func reset() {
-        if life == .closed { return }
+        if life == .closed {
+            return
+        }
+
         outstanding = 0
-        if life != .abandoned { Sockets.resetOnClose(descriptor) }
+        if life != .abandoned {
+            Sockets.resetOnClose(descriptor)
+        }
+
         close()
     }
 
     private func close() {
-        if life == .closed { return }
-        if life != .abandoned { server.loop.close(descriptor) }
+        if life == .closed {
+            return
+        }
+        if life != .abandoned {
+            server.loop.close(descriptor)
+        }
+
         life = .closed
-        if let timer = handshakeTimer { server.loop.cancel(timer) }
-        if let timer = readTimer { server.loop.cancel(timer) }
+        if let timer = handshakeTimer {
+            server.loop.cancel(timer)
+        }
+        if let timer = readTimer {
+            server.loop.cancel(timer)
+        }
+
         limiter?.release(client)
         server.remove(self)
     }

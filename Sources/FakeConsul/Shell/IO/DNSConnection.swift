@@ -29,7 +29,9 @@ final class DNSConnection {
     private static let highWater = 256 << 10
 
     init(_ descriptor: Int32, client: String, _ listener: ListenerID, _ server: DNSServer) {
-        (self.client, self.server, self.listener) = (client, server, listener)
+        self.client = client
+        self.server = server
+        self.listener = listener
         deadline = server.loop.now + Self.firstTimeout
         stream = SocketStream(descriptor, loop: server.loop) { [weak self] in self?.happened($0) }
     }
@@ -42,12 +44,22 @@ final class DNSConnection {
     private func watchDeadline() {
         server.loop.schedule(at: deadline) { [weak self] in
             guard let self, stream != nil else { return }
-            if isAnswering && unsent == 0 { put(off: Self.idleTimeout) }
-            if server.loop.now >= deadline { close() } else { watchDeadline() }
+
+            if isAnswering && unsent == 0 {
+                put(off: Self.idleTimeout)
+            }
+
+            if server.loop.now >= deadline {
+                close()
+            } else {
+                watchDeadline()
+            }
         }
     }
 
-    private func put(off duration: Duration) { deadline = server.loop.now + duration }
+    private func put(off duration: Duration) {
+        deadline = server.loop.now + duration
+    }
 
     private var unsent: Int { output.count + (stream?.unsent ?? 0) }
 
@@ -58,6 +70,7 @@ final class DNSConnection {
         case .ended: inputHasEnded = true
         case .failed: return close()
         }
+
         server.activate(self)
         goOn()
     }
@@ -72,8 +85,15 @@ final class DNSConnection {
     /// Hands over the next message unless the core is still handling one.
     func goOn() {
         stream?.isPaused = max(input.count, unsent) >= Self.highWater
-        guard stream != nil, !isAnswering, count < Self.maxMessages, unsent < Self.highWater else { return }
+        guard stream != nil,
+            !isAnswering,
+            count < Self.maxMessages,
+            unsent < Self.highWater
+        else {
+            return
+        }
         guard let length = nextLength else { return endIfDone() }
+
         let message = Array(input[2..<(2 + length)])
         input.removeFirst(2 + length)
         count += 1
@@ -82,27 +102,45 @@ final class DNSConnection {
     }
 
     /// Closes the connection if the client has half-closed it and has got all answers.
-    private func endIfDone() { if inputHasEnded && unsent == 0 { close() } }
+    private func endIfDone() {
+        if inputHasEnded && unsent == 0 {
+            close()
+        }
+    }
 
     /// Answers the message that the core is handling. With nil, sends nothing.
     func respond(_ bytes: [UInt8]?) {
-        if stream == nil { return }
+        if stream == nil {
+            return
+        }
+
         isAnswering = false
-        if let bytes { output += UInt16(truncatingIfNeeded: bytes.count).bigEndianBytes + bytes }
+        if let bytes {
+            output += UInt16(truncatingIfNeeded: bytes.count).bigEndianBytes + bytes
+        }
+
         put(off: Self.idleTimeout)
         server.activate(self)
     }
 
     /// Sends the output of this turn. What the socket does not accept follows once the client has read.
     func flush() {
-        if !output.isEmpty { stream?.send(output.takeAll()) }
+        if !output.isEmpty {
+            stream?.send(output.takeAll())
+        }
+
         if unsent > 0 {
             put(off: Self.firstTimeout)
             stream?.onDrained = { [weak self] in self?.resume() }
         } else if !isAnswering {
-            if count >= Self.maxMessages { return close() }
+            if count >= Self.maxMessages {
+                return close()
+            }
+
             endIfDone()
-            if nextLength != nil { resume() }
+            if nextLength != nil {
+                resume()
+            }
         }
     }
 

@@ -44,6 +44,7 @@ final class DNSServer {
                 admit($0, from: $1, at: id)
             }
             let chosen = streams.port
+
             do throws(IOError) {
                 listeners[id] = (try DNSDatagrams(ip: ip, port: chosen, id, self), streams)
                 return chosen
@@ -52,6 +53,7 @@ final class DNSServer {
                 failure = error
             }
         }
+
         throw failure
     }
 
@@ -64,16 +66,25 @@ final class DNSServer {
         connection.start()
     }
 
-    func remove(_ connection: DNSConnection) { connections[ObjectIdentifier(connection)] = nil }
+    func remove(_ connection: DNSConnection) {
+        connections[ObjectIdentifier(connection)] = nil
+    }
 
-    func isListening(_ id: ListenerID) -> Bool { listeners[id] != nil }
+    func isListening(_ id: ListenerID) -> Bool {
+        listeners[id] != nil
+    }
 
     /// Closes a listener, resets its connections and drops its pending queries, as if its process had died.
     func close(_ id: ListenerID) {
         guard let (datagrams, streams) = listeners.removeValue(forKey: id) else { return }
+
         datagrams.close()
         streams.close()
-        for connection in Array(connections.values) where connection.listener == id { connection.reset() }
+
+        for connection in Array(connections.values) where connection.listener == id {
+            connection.reset()
+        }
+
         outgoing.removeAll { $0.socket === datagrams }
         waiting = waiting.filter { _, replyTarget in
             switch replyTarget {
@@ -86,11 +97,15 @@ final class DNSServer {
     /// Drops all pending queries and resets all TCP connections.
     func forgetAll() {
         waiting = [:]
-        for connection in Array(connections.values) { connection.reset() }
+        for connection in Array(connections.values) {
+            connection.reset()
+        }
     }
 
     func closeAll() {
-        for id in listeners.keys.sorted(by: { $0.number < $1.number }) { close(id) }
+        for id in listeners.keys.sorted(by: { $0.number < $1.number }) {
+            close(id)
+        }
         loop.remove(self)
     }
 
@@ -116,14 +131,21 @@ final class DNSServer {
     /// Answers a query. With nil, sends nothing.
     func respond(_ id: RequestID, _ bytes: [UInt8]?) {
         switch waiting.removeValue(forKey: id.serial) {
-        case .datagram(let socket, let address)?: if let bytes { outgoing.append((socket, bytes, address)) }
-        case .stream(let connection)?: connection.respond(bytes)
-        case nil: break
+        case .datagram(let socket, let address)?:
+            if let bytes {
+                outgoing.append((socket, bytes, address))
+            }
+        case .stream(let connection)?:
+            connection.respond(bytes)
+        case nil:
+            break
         }
     }
 
     func activate(_ connection: DNSConnection) {
-        if connection.isActive { return }
+        if connection.isActive {
+            return
+        }
         connection.isActive = true
         active.append(connection)
     }
@@ -137,11 +159,15 @@ extension DNSServer: EventLoop.Participant {
             active[index].goOn()
             index += 1
         }
+
         return lastSerial != before
     }
 
     func flush() {
-        for item in outgoing { item.socket.send(item.bytes, to: item.address) }
+        for item in outgoing {
+            item.socket.send(item.bytes, to: item.address)
+        }
+
         outgoing.removeAll(keepingCapacity: outgoing.count < 256)
         for connection in active.takeAll() {
             connection.isActive = false
@@ -166,41 +192,61 @@ final class DNSDatagrams: ReadinessHandler {
         guard let address = SocketAddress(ip: ip, port: port) else {
             throw IOError("listen udp: lookup \(ip): no such host")
         }
-        (self.listener, self.server) = (listener, server)
+
+        self.listener = listener
+        self.server = server
         descriptor = try ListenAddress.bind(.datagram, to: address, as: "udp \(address.text)") {
-            if address.family == AF_INET6 { Sockets.set($0, Int32(IPPROTO_IPV6), IPV6_V6ONLY, ip == "::" ? 0 : 1) }
+            if address.family == AF_INET6 {
+                Sockets.set($0, Int32(IPPROTO_IPV6), IPV6_V6ONLY, ip == "::" ? 0 : 1)
+            }
             Sockets.set($0, SOL_SOCKET, SO_RCVBUF, Self.receiveRoom)
         }
-        if server.loop.watch(descriptor, self) { return }
+
+        if server.loop.watch(descriptor, self) {
+            return
+        }
+
         let words = SystemError.last.words
         close()
         throw IOError("epoll_ctl: \(words)")
     }
 
-    func ready(_ readiness: Readiness) { readAll() }
+    func ready(_ readiness: Readiness) {
+        readAll()
+    }
 
     private func readAll() {
         var address = SocketAddress()
         for _ in 0..<Self.maxPerTurn {
-            if isClosed { return }
+            if isClosed {
+                return
+            }
+
             do throws(SystemError) {
                 let count = try Sockets.receive(descriptor, into: server.loop.scratch, from: &address)
                 let bytes = Array(server.loop.scratch[..<count])
                 server.received(bytes, from: address, at: self)
             } catch {
-                if error.isWouldBlock || error.code == EBADF { return }
+                if error.isWouldBlock || error.code == EBADF {
+                    return
+                }
                 // Other errors only say that a client did not accept an earlier answer. Continue.
             }
         }
+
         server.loop.later { [weak self] in self?.readAll() }
     }
 
     func send(_ bytes: [UInt8], to address: SocketAddress) {
-        if !isClosed { Sockets.send(descriptor, bytes, to: address) }
+        if !isClosed {
+            Sockets.send(descriptor, bytes, to: address)
+        }
     }
 
     func close() {
-        if isClosed { return }
+        if isClosed {
+            return
+        }
         isClosed = true
         server.loop.close(descriptor)
     }

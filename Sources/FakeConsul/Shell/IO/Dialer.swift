@@ -16,7 +16,10 @@ final class Dialer: ReadinessHandler {
     private var firstFailure: String?
     private var receiver: (connected: (Int32) -> Void, failed: (String) -> Void)?
 
-    init(loop: EventLoop, resolver: Resolver) { (self.loop, self.resolver) = (loop, resolver) }
+    init(loop: EventLoop, resolver: Resolver) {
+        self.loop = loop
+        self.resolver = resolver
+    }
 
     /// Starts to connect. Calls one of the closures once, possibly before this returns, unless it is cancelled.
     ///
@@ -24,7 +27,9 @@ final class Dialer: ReadinessHandler {
     ///   - connected: gets the descriptor, and owns it.
     ///   - failed: gets Go's message: `dial tcp 127.0.0.1:1: connect: connection refused`.
     func dial(
-        _ kind: Sockets.Kind, _ target: String, _ connected: @escaping (Int32) -> Void,
+        _ kind: Sockets.Kind,
+        _ target: String,
+        _ connected: @escaping (Int32) -> Void,
         failed: @escaping (String) -> Void
     ) {
         self.kind = kind
@@ -34,13 +39,19 @@ final class Dialer: ReadinessHandler {
         firstFailure = nil
         current = nil
         let address: HostPort
-        do throws(IOError) { address = try HostPort(target, network: network) } catch {
+
+        do throws(IOError) {
+            address = try HostPort(target, network: network)
+        } catch {
             return fail("dial \(network): \(error.message)")
         }
+
         resolver.resolve(address.host, port: address.port) { [weak self] in self?.resolved($0) }
     }
 
-    var timeoutWords: String { "dial \(network)\(current.map { " " + $0.text } ?? ": lookup \(target)"): i/o timeout" }
+    var timeoutWords: String {
+        "dial \(network)\(current.map { " " + $0.text } ?? ": lookup \(target)"): i/o timeout"
+    }
 
     func cancel() {
         receiver = nil
@@ -50,8 +61,10 @@ final class Dialer: ReadinessHandler {
 
     private func resolved(_ answer: Resolver.Addresses) {
         guard receiver != nil else { return }
+
         switch answer {
-        case .failure(let error): fail("dial \(network): \(error.message)")
+        case .failure(let error):
+            fail("dial \(network): \(error.message)")
         case .success(let addresses):
             candidates = addresses[...]
             tryNext()
@@ -63,20 +76,30 @@ final class Dialer: ReadinessHandler {
             current = address
             do throws(SystemError) {
                 descriptor = try Sockets.open(address.family, kind)
-                if try Sockets.connect(descriptor, to: address) { return succeed() }
-                if loop.watch(descriptor, self) { return }
+                if try Sockets.connect(descriptor, to: address) {
+                    return succeed()
+                }
+                if loop.watch(descriptor, self) {
+                    return
+                }
+
                 throw .last
-            } catch { note(error) }
+            } catch {
+                note(error)
+            }
         }
+
         fail(firstFailure ?? "dial \(network): lookup \(target): no such host")
     }
 
     func ready(_ readiness: Readiness) {
         guard descriptor >= 0 else { return }
+
         if let error = Sockets.pendingError(descriptor) {
             note(error)
             return tryNext()
         }
+
         if readiness.contains(.writable) {
             loop.unwatch(descriptor)
             succeed()
@@ -85,7 +108,9 @@ final class Dialer: ReadinessHandler {
 
     private func note(_ error: SystemError) {
         let address = current.map { $0.host == "127.0.0.1" && target.hasPrefix(":") ? target : $0.text } ?? target
-        if firstFailure == nil { firstFailure = "dial \(network) \(address): connect: \(error.words)" }
+        if firstFailure == nil {
+            firstFailure = "dial \(network) \(address): connect: \(error.words)"
+        }
         loop.closeOnce(&descriptor)
     }
 
@@ -95,7 +120,9 @@ final class Dialer: ReadinessHandler {
         receiver.take()?.connected(connected)
     }
 
-    private func fail(_ words: String) { receiver.take()?.failed(words) }
+    private func fail(_ words: String) {
+        receiver.take()?.failed(words)
+    }
 }
 
 /// Resolves host names without blocking the event loop. The system's resolver blocks, so each lookup has its own
@@ -108,7 +135,9 @@ final class Resolver: @unchecked Sendable {
     private var waiting: [UInt64: (Addresses) -> Void] = [:]
     private var lastQuestion: UInt64 = 0
 
-    init(loop: EventLoop) { self.loop = loop }
+    init(loop: EventLoop) {
+        self.loop = loop
+    }
 
     /// Resolves a host name or a numeric address. Reports the answer on the loop, possibly before this returns.
     func resolve(_ host: String, port: UInt16, _ tell: @escaping (Addresses) -> Void) {
@@ -116,6 +145,7 @@ final class Resolver: @unchecked Sendable {
         if let address = SocketAddress(ip: host.isEmpty ? "127.0.0.1" : host, port: port) {
             return tell(.success([address]))
         }
+
         lastQuestion += 1
         let question = lastQuestion
         waiting[question] = tell
@@ -129,17 +159,31 @@ final class Resolver: @unchecked Sendable {
     static func lookUp(_ host: String, _ port: UInt16) -> Addresses {
         var hints = addrinfo()
         hints.ai_family = AF_UNSPEC
+
         // One entry for each address, not one for each kind of socket.
         hints.ai_protocol = Int32(IPPROTO_TCP)
         var found: UnsafeMutablePointer<addrinfo>?
         let failure = getaddrinfo(host, nil, &hints, &found)
-        guard failure == 0, let first = found else { return .failure(IOError("lookup \(host): \(words(failure))")) }
+        guard failure == 0,
+            let first = found
+        else {
+            return .failure(IOError("lookup \(host): \(words(failure))"))
+        }
         defer { freeaddrinfo(first) }
         var addresses: [SocketAddress] = []
+
         for entry in sequence(first: first, next: { $0.pointee.ai_next }) {
             guard let address = entry.pointee.ai_addr else { continue }
-            addresses.append(SocketAddress(copying: address, length: entry.pointee.ai_addrlen, port: port))
+
+            addresses.append(
+                SocketAddress(
+                    copying: address,
+                    length: entry.pointee.ai_addrlen,
+                    port: port
+                )
+            )
         }
+
         return .success(addresses)
     }
 
@@ -147,7 +191,9 @@ final class Resolver: @unchecked Sendable {
     private static let noAddress: Int32 = -5
 
     private static func words(_ failure: Int32) -> String {
-        if failure == EAI_NONAME || failure == noAddress { return "no such host" }
+        if failure == EAI_NONAME || failure == noAddress {
+            return "no such host"
+        }
         return gai_strerror(failure).map { String(cString: $0) } ?? "server misbehaving"
     }
 }
@@ -166,23 +212,36 @@ package struct HostPort {
     /// Splits an address like Go's `net.SplitHostPort`. The port can be any text.
     package static func split(_ text: String) throws(IOError) -> (host: String, port: String) {
         let bytes = Array(text.utf8)
-        guard let colon = bytes.lastIndex(of: UInt8(ascii: ":")) else { throw failure(text, "missing port in address") }
+        guard let colon = bytes.lastIndex(of: UInt8(ascii: ":")) else {
+            throw failure(text, "missing port in address")
+        }
+
         var host = bytes[..<colon]
         if host.first == UInt8(ascii: "[") {
             guard let close = bytes.firstIndex(of: UInt8(ascii: "]")) else {
                 throw failure(text, "missing ']' in address")
             }
-            if close + 1 > colon { throw failure(text, "missing port in address") }
-            if close + 1 < colon { throw failure(text, "too many colons in address") }
+
+            if close + 1 > colon {
+                throw failure(text, "missing port in address")
+            }
+            if close + 1 < colon {
+                throw failure(text, "too many colons in address")
+            }
+
             host = bytes[1..<close]
         } else if host.contains(UInt8(ascii: ":")) {
             throw failure(text, "too many colons in address")
         }
+
         return (String(decoding: host, as: UTF8.self), String(decoding: bytes[(colon + 1)...], as: UTF8.self))
     }
 
     private static func port(_ text: String, _ network: String) throws(IOError) -> UInt16 {
-        if text.isEmpty { return 0 }
+        if text.isEmpty {
+            return 0
+        }
+
         let digits = text.hasPrefix("-") || text.hasPrefix("+") ? text.utf8.dropFirst() : text.utf8[...]
         guard !digits.isEmpty, digits.allSatisfy(\.isASCIIDigit) else {
             throw IOError("lookup \(network)/\(text): unknown port")

@@ -7,7 +7,9 @@ struct SystemError: Error {
     /// The number, as in `errno`.
     let code: Int32
 
-    init(_ code: Int32) { self.code = code }
+    init(_ code: Int32) {
+        self.code = code
+    }
 
     /// The error of the call that has just failed on this thread.
     static var last: SystemError { SystemError(errno) }
@@ -15,10 +17,16 @@ struct SystemError: Error {
     /// The C library's message, but starting in lower case, as in Go: `connection refused`.
     var words: String {
         guard let text = strerror(code) else { return "errno \(code)" }
+
         var bytes = Array(String(cString: text).utf8)
         // "I/O error" begins with an abbreviation, other texts with a word.
-        if bytes.count > 1, bytes[1] &- 0x61 < 26 { bytes[0] = bytes[0].lowercasedASCII }
-        if code == EIO { return "input/output error" }
+        if bytes.count > 1, bytes[1] &- 0x61 < 26 {
+            bytes[0] = bytes[0].lowercasedASCII
+        }
+        if code == EIO {
+            return "input/output error"
+        }
+
         return String(decoding: bytes, as: UTF8.self)
     }
 
@@ -37,7 +45,9 @@ package struct IOError: Error, Equatable, CustomStringConvertible {
     var isTimeout = false
     package var description: String { message }
 
-    package init(_ message: String) { self.message = message }
+    package init(_ message: String) {
+        self.message = message
+    }
 
     /// Returns the error of the call that has just failed on this thread.
     static func last(_ call: String, _ path: String) -> IOError {

@@ -59,7 +59,9 @@ package final class EventLoop: @unchecked Sendable {
         precondition(poller.add(wakeUp.descriptor, token: Self.wakeUpToken), "cannot watch the wake-up")
     }
 
-    deinit { scratch.deallocate() }
+    deinit {
+        scratch.deallocate()
+    }
 
     // MARK: Descriptors
 
@@ -69,15 +71,23 @@ package final class EventLoop: @unchecked Sendable {
     func watch(_ descriptor: Int32, _ handler: any ReadinessHandler) -> Bool {
         generation &+= 1
         let index = Int(descriptor)
-        while handlers.count <= index { handlers.append(nil) }
+        while handlers.count <= index {
+            handlers.append(nil)
+        }
+
         handlers[index] = Registration(handler: handler, generation: generation)
-        return poller.add(descriptor, token: UInt64(generation) << 32 | UInt64(UInt32(bitPattern: descriptor)))
+        return poller.add(
+            descriptor,
+            token: UInt64(generation) << 32 | UInt64(UInt32(bitPattern: descriptor))
+        )
     }
 
     /// Stops watching a descriptor. Must be called before the descriptor is closed.
     func unwatch(_ descriptor: Int32) {
         poller.remove(descriptor)
-        if handlers.indices.contains(Int(descriptor)) { handlers[Int(descriptor)] = nil }
+        if handlers.indices.contains(Int(descriptor)) {
+            handlers[Int(descriptor)] = nil
+        }
     }
 
     func close(_ descriptor: Int32) {
@@ -87,61 +97,92 @@ package final class EventLoop: @unchecked Sendable {
 
     /// Closes the descriptor that a handler keeps, and sets it to -1. Does nothing if it already is.
     func closeOnce(_ descriptor: inout Int32) {
-        if descriptor >= 0 { close(descriptor) }
+        if descriptor >= 0 {
+            close(descriptor)
+        }
         descriptor = -1
     }
 
     /// Passes an event to its handler, unless the descriptor was closed in this turn. If its number is in use again,
     /// the generation differs.
     private func dispatch(_ event: (token: UInt64, readiness: Readiness)) {
-        if event.token == Self.wakeUpToken { return wakeUp.clear() }
+        if event.token == Self.wakeUpToken {
+            return wakeUp.clear()
+        }
+
         let index = Int(UInt32(truncatingIfNeeded: event.token))
         guard index < handlers.count, let registration = handlers[index] else { return }
-        if registration.generation == UInt32(event.token >> 32) { registration.handler.ready(event.readiness) }
+
+        if registration.generation == UInt32(event.token >> 32) {
+            registration.handler.ready(event.readiness)
+        }
     }
 
     // MARK: Timers and work
 
     /// Calls `action` on the loop at or soon after the deadline.
-    @discardableResult package func schedule(at deadline: Instant, _ action: @escaping () -> Void) -> EventID {
+    @discardableResult
+    package func schedule(at deadline: Instant, _ action: @escaping () -> Void) -> EventID {
         timers.schedule(at: deadline, action)
     }
 
-    @discardableResult func schedule(after delay: Duration, _ action: @escaping () -> Void) -> EventID {
+    @discardableResult
+    func schedule(after delay: Duration, _ action: @escaping () -> Void) -> EventID {
         schedule(at: clock.now + delay, action)
     }
 
-    package func cancel(_ timer: EventID) { timers.cancel(timer) }
+    package func cancel(_ timer: EventID) {
+        timers.cancel(timer)
+    }
 
     /// Calls `action` in the next turn, which then starts without waiting. For work that was interrupted to let others
     /// run.
-    package func later(_ action: @escaping () -> Void) { leftovers.append(action) }
+    package func later(_ action: @escaping () -> Void) {
+        leftovers.append(action)
+    }
 
     /// Calls `action` on the loop; may be called from any thread.
-    package func perform(_ action: @escaping @Sendable () -> Void) { add(.action(action)) }
+    package func perform(_ action: @escaping @Sendable () -> Void) {
+        add(.action(action))
+    }
 
-    func add(_ participant: any Participant) { participants.append(participant) }
+    func add(_ participant: any Participant) {
+        participants.append(participant)
+    }
 
-    func remove(_ participant: any Participant) { participants.removeAll { $0 === participant } }
+    func remove(_ participant: any Participant) {
+        participants.removeAll { $0 === participant }
+    }
 
     // MARK: Running
 
     /// Gives the loop a thread of its own, which ends with `stop`.
-    func startThread() { Threads.start { self.run() } }
+    func startThread() {
+        Threads.start { self.run() }
+    }
 
     package func run() {
         jobs.thread = pthread_self()
         // The core has not run yet, so the first turn must not wait.
         later {}
-        while !hasStopped { turn() }
+
+        while !hasStopped {
+            turn()
+        }
+
         participants = []
         leftovers = []
+
         // Callers may be waiting for jobs that were added before the end, so run them.
-        if jobs.end() { jobs.drain(run) }
+        if jobs.end() {
+            jobs.drain(run)
+        }
     }
 
     /// Ends `run`; may be called from any thread.
-    package func stop() { perform { self.hasStopped = true } }
+    package func stop() {
+        perform { self.hasStopped = true }
+    }
 
     var isCurrent: Bool { jobs.isCurrent }
 
@@ -149,21 +190,45 @@ package final class EventLoop: @unchecked Sendable {
         let events = poller.wait(nanoseconds: sleepTime())
         jobs.wokeUp()
         now = clock.now
+
         // After a sleep the core's time is old, but requests arrive now.
-        if events > 0, now - coreTime >= Self.maxCoreDelay { runCore() }
-        for index in 0..<events { dispatch(poller.event(index)) }
-        for action in leftovers.takeAll() { action() }
-        for job in jobs.takeAll() { run(job) }
-        while let (_, action) = timers.popNext(upTo: now) { action() }
+        if events > 0, now - coreTime >= Self.maxCoreDelay {
+            runCore()
+        }
+
+        for index in 0..<events {
+            dispatch(poller.event(index))
+        }
+
+        for action in leftovers.takeAll() {
+            action()
+        }
+
+        for job in jobs.takeAll() {
+            run(job)
+        }
+
+        while let (_, action) = timers.popNext(upTo: now) {
+            action()
+        }
+
         var coreHasWork = true
         for _ in 0..<Self.maxCoreRunsPerTurn where coreHasWork {
             runCore()
             coreHasWork = false
-            for participant in participants where participant.handOver() { coreHasWork = true }
+            for participant in participants where participant.handOver() {
+                coreHasWork = true
+            }
         }
+
         // The core has not run since the last handover, so the next turn must not wait.
-        if coreHasWork { later {} }
-        for participant in participants { participant.flush() }
+        if coreHasWork {
+            later {}
+        }
+
+        for participant in participants {
+            participant.flush()
+        }
     }
 
     private func runCore() {
@@ -173,7 +238,9 @@ package final class EventLoop: @unchecked Sendable {
 
     /// Returns how long to wait for events: zero if there is work to do, nil (no timeout) if nothing is scheduled.
     private func sleepTime() -> Int64? {
-        if !leftovers.isEmpty || !jobs.mayFallAsleep() { return 0 }
+        if !leftovers.isEmpty || !jobs.mayFallAsleep() {
+            return 0
+        }
         guard let deadline = timers.next ?? coreDeadline else { return nil }
         return max(0, (min(deadline, coreDeadline ?? deadline) - clock.now).nanoseconds)
     }
@@ -201,7 +268,9 @@ struct WakeUp: ~Copyable {
     private let writingEnd: Int32
 
     init() {
-        guard let ends = try? Sockets.pipe() else { preconditionFailure("no pipe: \(SystemError.last.words)") }
+        guard let ends = try? Sockets.pipe() else {
+            preconditionFailure("no pipe: \(SystemError.last.words)")
+        }
         (descriptor, writingEnd) = ends
     }
 
@@ -221,14 +290,24 @@ struct WakeUp: ~Copyable {
     }
 }
 
-extension EventLoop.Participant { func handOver() -> Bool { false } }
+extension EventLoop.Participant {
+    func handOver() -> Bool {
+        false
+    }
+}
 
 extension EventLoop: SerialExecutor {
-    package func enqueue(_ job: consuming ExecutorJob) { add(.swift(UnownedJob(job))) }
+    package func enqueue(_ job: consuming ExecutorJob) {
+        add(.swift(UnownedJob(job)))
+    }
 
-    package func asUnownedSerialExecutor() -> UnownedSerialExecutor { UnownedSerialExecutor(ordinary: self) }
+    package func asUnownedSerialExecutor() -> UnownedSerialExecutor {
+        UnownedSerialExecutor(ordinary: self)
+    }
 
-    package func checkIsolated() { precondition(isCurrent, "not on the event loop's thread") }
+    package func checkIsolated() {
+        precondition(isCurrent, "not on the event loop's thread")
+    }
 }
 
 /// The events of a descriptor. They are edge-triggered: a handler must read or write until the system would block.
@@ -244,14 +323,18 @@ struct Readiness: OptionSet, Sendable {
 }
 
 /// The owner of a descriptor that the event loop watches.
-protocol ReadinessHandler: AnyObject { func ready(_ readiness: Readiness) }
+protocol ReadinessHandler: AnyObject {
+    func ready(_ readiness: Readiness)
+}
 
 /// The real time. It starts with the system's date and then follows the monotonic clock, so it never goes back, even if
 /// somebody changes the date.
 package struct WallClock: Sendable {
     private let base: Int64
 
-    init() { base = Self.read(CLOCK_REALTIME) &- Self.read(CLOCK_MONOTONIC) }
+    init() {
+        base = Self.read(CLOCK_REALTIME) &- Self.read(CLOCK_MONOTONIC)
+    }
 
     package var now: Instant { Instant(nanoseconds: base &+ Self.read(CLOCK_MONOTONIC)) }
 

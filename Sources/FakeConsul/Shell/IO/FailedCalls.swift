@@ -19,24 +19,36 @@ final class FailedCalls: ReadinessHandler {
 
     /// Returns nil if the system has no such reports.
     init?(on loop: EventLoop, _ tell: @escaping (Call) -> Void) {
-        (self.loop, self.tell, descriptor) = (loop, tell, Platform.openSocketReports())
-        if descriptor < 0 { return nil }
+        self.loop = loop
+        self.tell = tell
+        descriptor = Platform.openSocketReports()
+
+        if descriptor < 0 {
+            return nil
+        }
+
         if !loop.watch(descriptor, self) {
             close()
             return nil
         }
     }
 
-    func close() { loop.closeOnce(&descriptor) }
+    func close() {
+        loop.closeOnce(&descriptor)
+    }
 
     func ready(_ readiness: Readiness) {
         while true {
             do throws(SystemError) {
                 let count = try Sockets.receive(descriptor, into: loop.scratch)
-                if let call = Call(report: UnsafeRawBufferPointer(rebasing: loop.scratch[..<count])) { tell(call) }
+                if let call = Call(report: UnsafeRawBufferPointer(rebasing: loop.scratch[..<count])) {
+                    tell(call)
+                }
             } catch {
                 // The system says once that it has dropped reports.
-                if !error.isExhaustion { return }
+                if !error.isExhaustion {
+                    return
+                }
             }
         }
     }
@@ -48,17 +60,27 @@ extension FailedCalls.Call {
     fileprivate init?(report: UnsafeRawBufferPointer) {
         let number = { Int(report.loadUnaligned(fromByteOffset: $0, as: UInt16.self)) }
         var info = 88
+
         // The attribute `INET_DIAG_INFO`, with a `tcp_info`.
-        while info + 4 <= report.count, number(info + 2) != 2 { info += max(4, (number(info) + 3) & ~3) }
+        while info + 4 <= report.count, number(info + 2) != 2 {
+            info += max(4, (number(info) + 3) & ~3)
+        }
+
         let acknowledgedBytes = info + 4 + 120
         guard acknowledgedBytes + 8 <= report.count,
             report[acknowledgedBytes..<acknowledgedBytes + 8].allSatisfy({ $0 == 0 })
-        else { return nil }
+        else {
+            return nil
+        }
+
         let address = { IPAddress(bytes: report[$0..<$0 + (report[16] == AF_INET ? 4 : 16)]) ?? .anyV4 }
         clientPort = UInt16(truncatingIfNeeded: number(20)).bigEndian
         port = UInt16(truncatingIfNeeded: number(22)).bigEndian
         ip = address(40)
+
         // Listeners leave sockets without a port, too, but these have an address of their own.
-        if port == 0 && !address(24).isUnspecified { return nil }
+        if port == 0 && !address(24).isUnspecified {
+            return nil
+        }
     }
 }

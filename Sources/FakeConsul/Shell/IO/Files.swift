@@ -7,11 +7,17 @@ package enum Files {
     package static func makeDirectories(_ path: String, mode: mode_t) throws(IOError) {
         var status = stat()
         if stat(path, &status) == 0 {
-            if status.st_mode & S_IFMT == S_IFDIR { return }
+            if status.st_mode & S_IFMT == S_IFDIR {
+                return
+            }
             throw IOError("mkdir \(path): \(SystemError(ENOTDIR).words)")
         }
+
         let parent = directory(of: path)
-        if parent != path && parent != "." { try makeDirectories(parent, mode: mode) }
+        if parent != path && parent != "." {
+            try makeDirectories(parent, mode: mode)
+        }
+
         guard mkdir(path, mode) != 0 else { return }
         // `isDirectory` changes `errno`.
         let error = IOError.last("mkdir", path)
@@ -33,7 +39,9 @@ package enum Files {
     static func open(_ path: String, _ flags: Int32, mode: mode_t = 0o600) throws(IOError) -> Int32 {
         while true {
             let descriptor = LibC.open(path, flags | O_CLOEXEC, mode)
-            if descriptor >= 0 { return descriptor }
+            if descriptor >= 0 {
+                return descriptor
+            }
             guard errno == EINTR else { throw .last("open", path) }
         }
     }
@@ -49,21 +57,36 @@ package enum Files {
     package static func read(_ path: String) throws(IOError) -> [UInt8]? {
         var status = stat()
         guard stat(path, &status) == 0 else {
-            if errno == ENOENT { return nil }
+            if errno == ENOENT {
+                return nil
+            }
             throw .last("open", path)
         }
+
         let descriptor = try open(path, O_RDONLY)
         defer { closeDescriptor(descriptor) }
+
         // Large enough for the whole file, so that one read is usually enough.
         let chunk = max(1 << 12, Int(clamping: status.st_size) &+ 1)
         var bytes: [UInt8] = []
         do throws(SystemError) {
             while true {
-                let part = try Sockets.bytes(most: chunk) { LibC.read(descriptor, $0.baseAddress, $0.count) }
-                if part.isEmpty { return bytes }
-                if bytes.isEmpty { bytes = part } else { bytes += part }
+                let part = try Sockets.bytes(most: chunk) {
+                    LibC.read(descriptor, $0.baseAddress, $0.count)
+                }
+                if part.isEmpty {
+                    return bytes
+                }
+
+                if bytes.isEmpty {
+                    bytes = part
+                } else {
+                    bytes += part
+                }
             }
-        } catch { throw IOError("read \(path): \(error.words)") }
+        } catch {
+            throw IOError("read \(path): \(error.words)")
+        }
     }
 
     /// Writes all bytes. If it throws, some of them may have been written.
@@ -73,33 +96,49 @@ package enum Files {
             let count = bytes.withUnsafeBytes { buffer in
                 LibC.write(descriptor, buffer.baseAddress! + written, buffer.count - written)
             }
-            if count > 0 { written += count }
-            if count < 0 && errno != EINTR { throw .last("write", path) }
+            if count > 0 {
+                written += count
+            }
+            if count < 0 && errno != EINTR {
+                throw .last("write", path)
+            }
         }
     }
 
     /// Replaces a file atomically: after a crash, it has either the old or the new content.
     ///
     /// - Parameter syncs: true if this must also hold after a crash of the machine.
-    package static func replace(_ path: String, with bytes: [UInt8], syncs: Bool, mode: mode_t = 0o600) throws(IOError)
-    {
+    package static func replace(
+        _ path: String,
+        with bytes: [UInt8],
+        syncs: Bool,
+        mode: mode_t = 0o600
+    ) throws(IOError) {
         let temporary = path + ".tmp"
         let descriptor = try open(temporary, O_WRONLY | O_CREAT | O_TRUNC, mode: mode)
         defer { closeDescriptor(descriptor) }
+
         do throws(IOError) {
             try write(descriptor, bytes, temporary)
-            if syncs { try sync(descriptor, temporary) }
+            if syncs {
+                try sync(descriptor, temporary)
+            }
             try rename(temporary, to: path)
         } catch {
             unlink(temporary)
             throw error
         }
-        if syncs { try syncDirectory(of: path) }
+
+        if syncs {
+            try syncDirectory(of: path)
+        }
     }
 
     /// Throws the error that `replace` would throw now, as far as that is known without writing to the file.
     package static func requireReplaceable(_ path: String) throws(IOError) {
-        if isDirectory(path) { throw IOError("open \(path): \(SystemError(EISDIR).words)") }
+        if isDirectory(path) {
+            throw IOError("open \(path): \(SystemError(EISDIR).words)")
+        }
         let temporary = path + ".tmp"
         closeDescriptor(try open(temporary, O_WRONLY | O_CREAT | O_TRUNC))
         try remove(temporary)
@@ -130,17 +169,23 @@ package enum Files {
     /// Returns the names in a directory, sorted by bytes. Returns an empty array if the directory does not exist.
     static func names(in directory: String) throws(IOError) -> [String] {
         guard let stream = opendir(directory) else {
-            if errno == ENOENT { return [] }
+            if errno == ENOENT {
+                return []
+            }
             throw .last("open", directory)
         }
         defer { closedir(stream) }
         var names: [String] = []
+
         while let entry = readdir(stream) {
             let name = withUnsafePointer(to: &entry.pointee.d_name) {
                 $0.withMemoryRebound(to: CChar.self, capacity: Int(NAME_MAX) + 1) { String(cString: $0) }
             }
-            if name != "." && name != ".." { names.append(name) }
+            if name != "." && name != ".." {
+                names.append(name)
+            }
         }
+
         return names.sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
     }
 }

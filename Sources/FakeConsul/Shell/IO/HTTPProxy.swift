@@ -12,16 +12,25 @@ package struct HTTPProxy {
     /// - Parameters:
     ///   - target: `host:port`.
     ///   - variable: returns the value of an environment variable; nil if it is empty.
-    package static func configured(for target: String, usesTLS: Bool, _ variable: (String) -> String?) throws(IOError)
-        -> HTTPProxy?
-    {
+    package static func configured(
+        for target: String,
+        usesTLS: Bool,
+        _ variable: (String) -> String?
+    ) throws(IOError) -> HTTPProxy? {
         let name = usesTLS ? "HTTPS_PROXY" : "HTTP_PROXY"
         guard let text = variable(name) ?? variable(name.lowercased()),
-            let place = try? HostPort(target, network: "tcp"), place.host != "localhost"
-        else { return nil }
+            let place = try? HostPort(target, network: "tcp"),
+            place.host != "localhost"
+        else {
+            return nil
+        }
+
         let ip = IPAddress(place.host)
         let exceptions = variable("NO_PROXY") ?? variable("no_proxy") ?? ""
-        if ip?.isLoopback ?? false || exempts(exceptions, place, ip) { return nil }
+        if ip?.isLoopback ?? false || exempts(exceptions, place, ip) {
+            return nil
+        }
+
         return try HTTPProxy(text)
     }
 
@@ -35,7 +44,11 @@ package struct HTTPProxy {
             let quoted = GoQuote.quote(text)
             throw IOError("invalid proxy address \(quoted): parse \(quoted): \(error.message)")
         }
-        guard url.scheme == "http" else { throw IOError("\(url.text): fake-consul only supports proxies with http://") }
+
+        guard url.scheme == "http" else {
+            throw IOError("\(url.text): fake-consul only supports proxies with http://")
+        }
+
         address = url.dialAddress
         authorization = url.userInfo.map {
             "Basic " + Base64.standard.encode(Array(($0.contains(":") ? $0 : $0 + ":").utf8))
@@ -45,16 +58,30 @@ package struct HTTPProxy {
     /// Returns true if `NO_PROXY` lists the host: as an address, in a network, or as a domain or one above it.
     private static func exempts(_ exceptions: String, _ target: HostPort, _ ip: IPAddress?) -> Bool {
         let host = target.host.lowercased()
-        return exceptions.lowercased().split(separator: ",").map { String($0).trimmingWhitespace() }.contains { entry in
-            if entry == "*" { return true }
-            if let network = IPNetwork(entry) { return ip.map(network.contains) ?? false }
-            let place = try? HostPort(entry, network: "tcp")
-            if let port = place?.port, port != target.port { return false }
-            let name = place?.host ?? entry
-            if let address = IPAddress(name) { return address == ip }
-            let domain = name.hasPrefix("*.") ? String(name.dropFirst()) : name
-            guard !domain.isEmpty else { return false }
-            return host == domain || host.hasSuffix(domain.hasPrefix(".") ? domain : "." + domain)
-        }
+        return exceptions.lowercased()
+            .split(separator: ",")
+            .map { String($0).trimmingWhitespace() }
+            .contains { entry in
+                if entry == "*" {
+                    return true
+                }
+                if let network = IPNetwork(entry) {
+                    return ip.map(network.contains) ?? false
+                }
+
+                let place = try? HostPort(entry, network: "tcp")
+                if let port = place?.port, port != target.port {
+                    return false
+                }
+
+                let name = place?.host ?? entry
+                if let address = IPAddress(name) {
+                    return address == ip
+                }
+
+                let domain = name.hasPrefix("*.") ? String(name.dropFirst()) : name
+                guard !domain.isEmpty else { return false }
+                return host == domain || host.hasSuffix(domain.hasPrefix(".") ? domain : "." + domain)
+            }
     }
 }

@@ -23,7 +23,10 @@ protocol HTTPService: AnyObject {
 }
 
 extension HTTPService {
-    func readTimeouts(at listener: ListenerID) -> ReadTimeouts? { nil }
+    func readTimeouts(at listener: ListenerID) -> ReadTimeouts? {
+        nil
+    }
+
     func handshakeFailed(with client: String, _ reason: String, at listener: ListenerID) {}
 }
 
@@ -60,8 +63,11 @@ final class HTTPServer {
     }
 
     /// Opens a listener. Returns its port, which the system chooses if the address has port 0.
-    @discardableResult func listen(
-        to address: ListenAddress, as id: ListenerID, _ options: ListenOptions = ListenOptions()
+    @discardableResult
+    func listen(
+        to address: ListenAddress,
+        as id: ListenerID,
+        _ options: ListenOptions = ListenOptions()
     ) throws(IOError) -> UInt16 {
         let admit = options.admit ?? { [unowned self] in self.admit($0, from: $1, at: id, options) }
         let listener = try Listener(address, on: loop, admit)
@@ -69,9 +75,13 @@ final class HTTPServer {
         return listener.port
     }
 
-    func isListening(_ id: ListenerID) -> Bool { listeners[id] != nil }
+    func isListening(_ id: ListenerID) -> Bool {
+        listeners[id] != nil
+    }
 
-    func setReachable(_ isReachable: Bool, _ id: ListenerID) { listeners[id]?.isReachable = isReachable }
+    func setReachable(_ isReachable: Bool, _ id: ListenerID) {
+        listeners[id]?.isReachable = isReachable
+    }
 
     /// Closes a listener. Its connections stay open unless `resettingConnections` is true. The core is not told about
     /// resets, because it has asked for them.
@@ -85,19 +95,31 @@ final class HTTPServer {
 
     /// Resets the connections for which the closure returns true. The listeners stay open.
     func resetConnections(where isMeant: (Connection) -> Bool = { _ in true }) {
-        for case let connection? in connections where isMeant(connection) { connection.reset() }
+        for case let connection? in connections where isMeant(connection) {
+            connection.reset()
+        }
     }
 
     /// The requests to agents that wait for an answer, oldest first.
     var unanswered: [(request: Request, id: RequestID, listener: ListenerID)] {
-        connections.compactMap { connection in
-            guard let connection, connection.listener != .control, let request = connection.request else { return nil }
-            return (request, connection.id, connection.listener)
-        }.sorted { $0.id.serial < $1.id.serial }
+        connections
+            .compactMap { connection in
+                guard let connection,
+                    connection.listener != .control,
+                    let request = connection.request
+                else {
+                    return nil
+                }
+
+                return (request, connection.id, connection.listener)
+            }
+            .sorted { $0.id.serial < $1.id.serial }
     }
 
     func closeAll() {
-        for listener in listeners.values { listener.close() }
+        for listener in listeners.values {
+            listener.close()
+        }
         listeners = [:]
         resetConnections()
         loop.remove(self)
@@ -107,16 +129,27 @@ final class HTTPServer {
 
     /// The connection of a request that waits for its answer; nil if the client is gone.
     subscript(id: RequestID) -> Connection? {
-        guard connections.indices.contains(Int(id.slot)), let connection = connections[Int(id.slot)] else { return nil }
+        guard connections.indices.contains(Int(id.slot)),
+            let connection = connections[Int(id.slot)]
+        else {
+            return nil
+        }
         return connection.outstanding == id.serial ? connection : nil
     }
 
     /// Returns the request of an agent's client that waits for an answer, if it may change the servers' state. An agent
     /// changes its own services and checks without a server.
     func pendingWrite(_ id: RequestID) -> Request? {
-        guard let connection = self[id], connection.listener != .control, let request = connection.request,
-            request.method != .get, request.method != .head, !request.path.starts(with: "/v1/agent/".utf8)
-        else { return nil }
+        guard let connection = self[id],
+            connection.listener != .control,
+            let request = connection.request,
+            request.method != .get,
+            request.method != .head,
+            !request.path.starts(with: "/v1/agent/".utf8)
+        else {
+            return nil
+        }
+
         return request
     }
 
@@ -125,7 +158,10 @@ final class HTTPServer {
     var connectionCount: Int { connections.count - freeSlots.count }
 
     private func admit(
-        _ descriptor: Int32, from address: SocketAddress, at listener: ListenerID, _ options: ListenOptions
+        _ descriptor: Int32,
+        from address: SocketAddress,
+        at listener: ListenerID,
+        _ options: ListenOptions
     ) {
         let isAdmitted = options.limiter.admit(address.host)
         // Over TLS, the client can only get the refusal after the handshake.
@@ -133,11 +169,26 @@ final class HTTPServer {
             _ = try? Sockets.send(descriptor, ConnectionLimiter.refusal)
             return closeDescriptor(descriptor)
         }
+
         let slot = freeSlots.popLast() ?? Int32(connections.count)
-        let connection = Connection(descriptor, slot, address, listener, options, isAdmitted: isAdmitted, server: self)
-        if Int(slot) == connections.count { connections.append(nil) }
+        let connection = Connection(
+            descriptor,
+            slot,
+            address,
+            listener,
+            options,
+            isAdmitted: isAdmitted,
+            server: self
+        )
+
+        if Int(slot) == connections.count {
+            connections.append(nil)
+        }
+
         connections[Int(slot)] = connection
-        if !loop.watch(descriptor, connection) { connection.reset() }
+        if !loop.watch(descriptor, connection) {
+            connection.reset()
+        }
     }
 
     func remove(_ connection: Connection) {
@@ -152,7 +203,9 @@ final class HTTPServer {
 
     /// Includes a connection in the work at the end of this turn.
     func activate(_ connection: Connection) {
-        if connection.isActive { return }
+        if connection.isActive {
+            return
+        }
         connection.isActive = true
         active.append(connection)
     }
@@ -177,6 +230,7 @@ extension HTTPServer: EventLoop.Participant {
             active[index].goOn()
             index += 1
         }
+
         return lastSerial != before
     }
 
@@ -201,17 +255,25 @@ extension HTTPServer: EventLoop.Participant {
         loop.startThread()
     }
 
-    public func stop() { loop.stop() }
+    public func stop() {
+        loop.stop()
+    }
 }
 
 extension BareResponder: HTTPService {
-    func bodyLimit(for head: RequestHead, at listener: ListenerID) -> Int { 1 << 20 }
+    func bodyLimit(for head: RequestHead, at listener: ListenerID) -> Int {
+        1 << 20
+    }
 
     func received(_ request: Request, id: RequestID, at listener: ListenerID) {
         server[id]?.respond(Response(body: [UInt8(ascii: "o"), UInt8(ascii: "k")]))
     }
 
-    func clientHungUp(_ id: RequestID) -> Bool { false }
+    func clientHungUp(_ id: RequestID) -> Bool {
+        false
+    }
 
-    func date(wallClock: Instant) -> Instant { wallClock }
+    func date(wallClock: Instant) -> Instant {
+        wallClock
+    }
 }

@@ -23,9 +23,13 @@ enum ListenAddress: Sendable {
         guard let address = SocketAddress(ip: ip, port: port) else {
             throw IOError("listen tcp: lookup \(ip): no such host")
         }
+
         return try listen(to: address, as: "tcp \(address.text)") {
             Sockets.set($0, SOL_SOCKET, SO_REUSEADDR)
-            if address.family == AF_INET6 { Sockets.set($0, Int32(IPPROTO_IPV6), IPV6_V6ONLY, ip == "::" ? 0 : 1) }
+            if address.family == AF_INET6 {
+                Sockets.set($0, Int32(IPPROTO_IPV6), IPV6_V6ONLY, ip == "::" ? 0 : 1)
+            }
+
             // Accepted connections inherit these; the half minute is Consul's tcpKeepAliveListener.
             Sockets.set($0, Int32(IPPROTO_TCP), TCP_NODELAY)
             Sockets.set($0, SOL_SOCKET, SO_KEEPALIVE)
@@ -34,42 +38,61 @@ enum ListenAddress: Sendable {
         }
     }
 
-    private static func openUnix(_ path: String, _ permissions: UnixSocketPermissions) throws(IOError) -> Int32 {
+    private static func openUnix(
+        _ path: String,
+        _ permissions: UnixSocketPermissions
+    ) throws(IOError) -> Int32 {
         if unlink(path) != 0 && errno != ENOENT {
             throw IOError("error removing socket file: remove \(path): \(SystemError.last.words)")
         }
+
         guard let address = SocketAddress(unixPath: path) else {
             throw IOError("listen unix \(path): bind: invalid argument")
         }
+
         let descriptor = try listen(to: address, as: "unix \(path)") { _ in }
-        do { try permissions.apply(to: path) } catch {
+        do {
+            try permissions.apply(to: path)
+        } catch {
             close(descriptor)
             unlink(path)
             throw IOError("Failed setting up socket: \(error.message)")
         }
+
         return descriptor
     }
 
     /// Opens a socket at an address. `configure` can set its options before.
-    static func bind(_ kind: Sockets.Kind, to address: SocketAddress, as name: String, _ configure: (Int32) -> Void)
-        throws(IOError) -> Int32
-    {
+    static func bind(
+        _ kind: Sockets.Kind,
+        to address: SocketAddress,
+        as name: String,
+        _ configure: (Int32) -> Void
+    ) throws(IOError) -> Int32 {
         let descriptor: Int32
-        do throws(SystemError) { descriptor = try Sockets.open(address.family, kind) } catch {
+        do throws(SystemError) {
+            descriptor = try Sockets.open(address.family, kind)
+        } catch {
             let advice = error.code == EMFILE ? ". Allow more with `ulimit -n 8192`, and start again" : ""
             throw IOError("listen \(name): socket: \(error.words)\(advice)")
         }
+
         configure(descriptor)
-        do throws(SystemError) { try Sockets.bind(descriptor, to: address) } catch {
+        do throws(SystemError) {
+            try Sockets.bind(descriptor, to: address)
+        } catch {
             close(descriptor)
             throw IOError("listen \(name): bind: \(error.words)")
         }
+
         return descriptor
     }
 
-    private static func listen(to address: SocketAddress, as name: String, _ configure: (Int32) -> Void) throws(IOError)
-        -> Int32
-    {
+    private static func listen(
+        to address: SocketAddress,
+        as name: String,
+        _ configure: (Int32) -> Void
+    ) throws(IOError) -> Int32 {
         let descriptor = try bind(.stream, to: address, as: name, configure)
         let result = LibC.listen(descriptor, backlog)
         guard result == 0 else {
@@ -77,6 +100,7 @@ enum ListenAddress: Sendable {
             close(descriptor)
             throw IOError("listen \(name): listen: \(words)")
         }
+
         return descriptor
     }
 
@@ -86,7 +110,8 @@ enum ListenAddress: Sendable {
         case .ip(let ip, let port):
             guard let port = UInt16(exactly: port) else { return nil }
             self = .tcp(ip: ip.description, port: port)
-        case .unix(let path): self = .unix(path: path, permissions)
+        case .unix(let path):
+            self = .unix(path: path, permissions)
         }
     }
 
@@ -118,16 +143,23 @@ struct UnixSocketPermissions: Sendable {
             }
             owner = id
         }
+
         if !group.isEmpty {
             guard let id = UInt32(group) else { throw IOError("invalid group specified: \(group)") }
             ownersGroup = id
         }
+
         if chown(path, owner, ownersGroup) != 0 {
             let words = "chown \(path): \(SystemError.last.words)"
             throw IOError("failed setting ownership to \(owner):\(ownersGroup) on \"\(path)\": \(words)")
         }
-        if mode.isEmpty { return }
+
+        if mode.isEmpty {
+            return
+        }
+
         guard let bits = UInt32(mode, radix: 8) else { throw IOError("invalid mode specified: \(mode)") }
+
         if chmod(path, mode_t(truncatingIfNeeded: bits)) != 0 {
             let words = "chmod \(path): \(SystemError.last.words)"
             throw IOError("failed setting permissions to \(bits) on \"\(path)\": \(words)")

@@ -18,12 +18,20 @@ final class Listener: ReadinessHandler {
     /// The delay before accepting again when the process has run out of descriptors.
     private static let exhaustionPause = Duration.milliseconds(50)
 
-    init(_ address: ListenAddress, on loop: EventLoop, _ admit: @escaping (Int32, SocketAddress) -> Void)
-        throws(IOError)
-    {
+    init(
+        _ address: ListenAddress,
+        on loop: EventLoop,
+        _ admit: @escaping (Int32, SocketAddress) -> Void
+    ) throws(IOError) {
         descriptor = try address.open()
-        (self.address, self.loop, self.admit) = (address, loop, admit)
-        if loop.watch(descriptor, self) { return }
+        self.address = address
+        self.loop = loop
+        self.admit = admit
+
+        if loop.watch(descriptor, self) {
+            return
+        }
+
         let words = SystemError.last.words
         close()
         throw IOError("epoll_ctl: \(words)")
@@ -36,12 +44,18 @@ final class Listener: ReadinessHandler {
     /// that still wait when it is true again succeed.
     var isReachable = true {
         didSet {
-            if isClosed || isReachable == oldValue { return }
+            if isClosed || isReachable == oldValue {
+                return
+            }
+
             var address = SocketAddress()
             if isReachable {
                 closeFiller()
                 // The filler is the first in the queue.
-                if let first = try? Sockets.accept(descriptor, from: &address) { closeDescriptor(first) }
+                if let first = try? Sockets.accept(descriptor, from: &address) {
+                    closeDescriptor(first)
+                }
+
                 _ = listen(descriptor, ListenAddress.backlog)
                 acceptAll()
             } else if let own = SocketAddress(boundTo: descriptor) {
@@ -55,23 +69,36 @@ final class Listener: ReadinessHandler {
     }
 
     private func closeFiller() {
-        if filler >= 0 { closeDescriptor(filler) }
+        if filler >= 0 {
+            closeDescriptor(filler)
+        }
         filler = -1
     }
 
     func close() {
-        if isClosed { return }
+        if isClosed {
+            return
+        }
+
         isClosed = true
         closeFiller()
         loop.close(descriptor)
-        if case .unix(let path, _) = address { unlink(path) }
+
+        if case .unix(let path, _) = address {
+            unlink(path)
+        }
     }
 
-    func ready(_ readiness: Readiness) { acceptAll() }
+    func ready(_ readiness: Readiness) {
+        acceptAll()
+    }
 
     private func acceptAll() {
         for _ in 0..<Self.maxAcceptedPerTurn {
-            if isClosed || filler >= 0 { return }
+            if isClosed || filler >= 0 {
+                return
+            }
+
             var client = SocketAddress()
             do throws(SystemError) {
                 let accepted = try Sockets.accept(descriptor, from: &client)
@@ -81,17 +108,23 @@ final class Listener: ReadinessHandler {
                     loop.schedule(after: Self.exhaustionPause) { [weak self] in self?.acceptAll() }
                     return
                 }
+
                 // Other errors concern only one client, for example if it has already disconnected. Continue with the
                 // next.
-                if error.isWouldBlock || error.code == EBADF || error.code == EINVAL { return }
+                if error.isWouldBlock || error.code == EBADF || error.code == EINVAL {
+                    return
+                }
             }
         }
+
         loop.later { [weak self] in self?.acceptAll() }
     }
 }
 
 /// Calls the system's `close`. Needed in types that have their own `close`.
-func closeDescriptor(_ descriptor: Int32) { _ = close(descriptor) }
+func closeDescriptor(_ descriptor: Int32) {
+    _ = close(descriptor)
+}
 
 /// Limits how many connections each client address has to one agent, over all its listeners (Consul's
 /// `limits.http_max_conns_per_client`; hashicorp/go-connlimit).
@@ -105,15 +138,20 @@ final class ConnectionLimiter {
         let words = "Your IP is issuing too many concurrent connections, please rate limit your calls\n"
         return Array(
             ("HTTP/1.1 429 Too Many Requests\r\nContent-Type: text/plain\r\nContent-Length: \(words.utf8.count)\r\n"
-                + "Connection: close\r\n\r\n\(words)").utf8)
+                + "Connection: close\r\n\r\n\(words)").utf8
+        )
     }()
 
-    init(maxPerClient: Int = 200) { self.maxPerClient = maxPerClient }
+    init(maxPerClient: Int = 200) {
+        self.maxPerClient = maxPerClient
+    }
 
     /// Counts a new connection. Returns false if the client has reached the limit.
     func admit(_ client: String) -> Bool {
         let count = counts[client, default: 0]
-        if maxPerClient > 0 && count >= maxPerClient { return false }
+        if maxPerClient > 0 && count >= maxPerClient {
+            return false
+        }
         counts[client] = count + 1
         return true
     }

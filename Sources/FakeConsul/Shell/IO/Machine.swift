@@ -10,9 +10,19 @@ package enum Machine {
         var files: [ConfigurationSource] = []
         if let release = Environment[ConsulRelease.variable] {
             let text = #"{"simulation": {"consul_version": \#(GoQuote.quote(release))}}"#
-            files.append(ConfigurationSource(name: ConsulRelease.variable, format: .json, text: Array(text.utf8)))
+            files.append(
+                ConfigurationSource(
+                    name: ConsulRelease.variable,
+                    format: .json,
+                    text: Array(text.utf8)
+                )
+            )
         }
-        for path in flags.configurationPaths { files += try sources(at: path, as: flags.format, &warnings) }
+
+        for path in flags.configurationPaths {
+            files += try sources(at: path, as: flags.format, &warnings)
+        }
+
         return AgentConfiguration.Inputs(flags: flags, files: files, facts: facts, warnings: warnings)
     }
 
@@ -20,46 +30,64 @@ package enum Machine {
     ///
     /// - Parameter isToStart: whether an agent is going to start. Only then are certificates read.
     /// - Returns: the configuration and its warnings. They include settings that a real Consul would refuse.
-    package static func load(_ flags: AgentFlags, isToStart: Bool = true) throws(FormatError) -> (
-        configuration: AgentConfiguration, warnings: [String]
-    ) {
+    package static func load(
+        _ flags: AgentFlags,
+        isToStart: Bool = true
+    ) throws(FormatError) -> (configuration: AgentConfiguration, warnings: [String]) {
         var loaded = try AgentConfiguration.load(try inputs(flags))
         if !isToStart {
             loaded.warnings.removeAll { $0.hasPrefix(ConfigurationReport.noEffect) }
             return loaded
         }
+
         loaded.configuration.tls.certificateEnd = TLSMaterial.certificateEnd(loaded.configuration.tls.internalRPC)
         for refusal in TLSMaterial.refusals(of: loaded.configuration) {
             loaded.warnings.append(ConfigurationReport.refusal(refusal))
         }
+
         return loaded
     }
 
     /// Returns true if the warning is about a setting that a real Consul refuses.
-    package static func isRefusal(_ warning: String) -> Bool { warning.hasPrefix(ConfigurationReport.refusal("")) }
+    package static func isRefusal(_ warning: String) -> Bool {
+        warning.hasPrefix(ConfigurationReport.refusal(""))
+    }
 
     static var facts: ConfigurationFacts {
         ConfigurationFacts(
             hostName: hostName,
-            interfaces: NetworkInterfaces(addresses: interfaceAddresses, defaultInterface: defaultInterface),
-            introToken: Environment["CONSUL_INTRO_TOKEN"] ?? "", openFileLimit: openFileLimit, status: status)
+            interfaces: NetworkInterfaces(
+                addresses: interfaceAddresses,
+                defaultInterface: defaultInterface
+            ),
+            introToken: Environment["CONSUL_INTRO_TOKEN"] ?? "",
+            openFileLimit: openFileLimit,
+            status: status
+        )
     }
 
     /// Reads the configuration file at a path. For a directory, reads all its configuration files, sorted by name.
-    private static func sources(at path: String, as format: ConfigurationFormat?, _ warnings: inout [String])
-        throws(FormatError) -> [ConfigurationSource]
-    {
+    private static func sources(
+        at path: String,
+        as format: ConfigurationFormat?,
+        _ warnings: inout [String]
+    ) throws(FormatError) -> [ConfigurationSource] {
         switch status(path) {
-        case .absent: throw FormatError("config: Open failed on \(path). open \(path): no such file or directory")
-        case .unknown(let reason): throw FormatError("config: Open failed on \(path). open \(path): \(reason)")
+        case .absent:
+            throw FormatError("config: Open failed on \(path). open \(path): no such file or directory")
+        case .unknown(let reason):
+            throw FormatError("config: Open failed on \(path). open \(path): \(reason)")
         case .file:
             guard let format = format ?? ConfigurationFormat(fileName: path) else {
                 throw FormatError(
-                    "file \(path) has unknown extension; must be .hcl or .json, or config format must be set")
+                    "file \(path) has unknown extension; must be .hcl or .json, or config format must be set"
+                )
             }
             return [ConfigurationSource(name: path, format: format, text: try read(path))]
-        case .directory: break
+        case .directory:
+            break
         }
+
         var found: [ConfigurationSource] = []
         for name in try names(in: path) {
             let file = String(decoding: GoPath.tidied(Array((path + "/" + name).utf8)), as: UTF8.self)
@@ -68,26 +96,34 @@ package enum Machine {
                 warnings.append("skipping file \(file), extension must be .hcl or .json, or config format must be set")
                 continue
             }
+
             found.append(ConfigurationSource(name: file, format: format, text: try read(file)))
         }
+
         return found
     }
 
     private static func read(_ path: String) throws(FormatError) -> [UInt8] {
-        do throws(IOError) { return try Files.read(path) ?? [] } catch {
+        do throws(IOError) {
+            return try Files.read(path) ?? []
+        } catch {
             throw FormatError("config: failed to read \(path): \(error.message)")
         }
     }
 
     private static func names(in path: String) throws(FormatError) -> [String] {
-        do throws(IOError) { return try Files.names(in: path).sorted() } catch {
+        do throws(IOError) {
+            return try Files.names(in: path).sorted()
+        } catch {
             throw FormatError("config: Readdir failed on \(path). \(error.message)")
         }
     }
 
     private static let status: @Sendable (String) -> ConfigurationFacts.PathStatus = { path in
         var found = stat()
-        if stat(path, &found) == 0 { return found.st_mode & S_IFMT == S_IFDIR ? .directory : .file }
+        if stat(path, &found) == 0 {
+            return found.st_mode & S_IFMT == S_IFDIR ? .directory : .file
+        }
         return errno == ENOENT || errno == ENOTDIR ? .absent : .unknown(SystemError.last.words)
     }
 
@@ -104,7 +140,8 @@ package enum Machine {
 
     /// The IPv4 address at which other machines and containers reach this one; nil if there is none.
     static var outwardAddress: IPAddress? {
-        let all = facts.interfaces, main = all.addresses.first { $0.isV4 && $0.interface == all.defaultInterface }
+        let all = facts.interfaces
+        let main = all.addresses.first { $0.isV4 && $0.interface == all.defaultInterface }
         return (main?.address ?? all.privateV4.first).flatMap { $0.isLoopback ? nil : $0 }
     }
 
@@ -115,27 +152,43 @@ package enum Machine {
         defer { freeifaddrs(first) }
         var found: [InterfaceAddress] = []
         var next = first
+
         while let entry = next?.pointee {
             next = entry.ifa_next
             guard let network = network(entry.ifa_addr, mask: entry.ifa_netmask) else { continue }
+
             found.append(
                 InterfaceAddress(
-                    interface: String(cString: entry.ifa_name), network: network, flags: flags(entry.ifa_flags)))
+                    interface: String(cString: entry.ifa_name),
+                    network: network,
+                    flags: flags(entry.ifa_flags)
+                )
+            )
         }
+
         return found
     }
 
     private static func flags(_ bits: UInt32) -> InterfaceAddress.Flags {
         let meanings: [(UInt32, InterfaceAddress.Flags)] = [
-            (UInt32(IFF_UP), .up), (UInt32(IFF_BROADCAST), .broadcast), (UInt32(IFF_LOOPBACK), .loopback),
-            (UInt32(IFF_POINTOPOINT), .pointToPoint), (UInt32(IFF_MULTICAST), .multicast),
+            (UInt32(IFF_UP), .up),
+            (UInt32(IFF_BROADCAST), .broadcast),
+            (UInt32(IFF_LOOPBACK), .loopback),
+            (UInt32(IFF_POINTOPOINT), .pointToPoint),
+            (UInt32(IFF_MULTICAST), .multicast),
         ]
-        return meanings.reduce(into: []) { if bits & $1.0 != 0 { $0.insert($1.1) } }
+
+        return meanings.reduce(into: []) {
+            if bits & $1.0 != 0 {
+                $0.insert($1.1)
+            }
+        }
     }
 
-    private static func network(_ address: UnsafeMutablePointer<sockaddr>?, mask: UnsafeMutablePointer<sockaddr>?)
-        -> IPNetwork?
-    {
+    private static func network(
+        _ address: UnsafeMutablePointer<sockaddr>?,
+        mask: UnsafeMutablePointer<sockaddr>?
+    ) -> IPNetwork? {
         guard let address else { return nil }
         // On macOS, the family in the mask itself is not always set.
         let family = Int32(address.pointee.sa_family)
@@ -154,7 +207,8 @@ package enum Machine {
             return address.withMemoryRebound(to: sockaddr_in6.self, capacity: 1) {
                 withUnsafeBytes(of: $0.pointee.sin6_addr) { [UInt8]($0) }
             }
-        default: return nil
+        default:
+            return nil
         }
     }
 
@@ -166,8 +220,11 @@ package enum Machine {
         while fgets(&line, Int32(line.count), file) != nil {
             let text = line.withUnsafeBufferPointer { $0.baseAddress.map { String(cString: $0) } ?? "" }
             let fields = text.split(separator: "\t")
-            if fields.count > 7, fields[1] == "00000000", fields[7] == "00000000" { return String(fields[0]) }
+            if fields.count > 7, fields[1] == "00000000", fields[7] == "00000000" {
+                return String(fields[0])
+            }
         }
+
         return ""
     }
 }

@@ -28,6 +28,7 @@ package enum Memory {
                 limits.append((Int(clamping: limit.rlim_cur), "raise `ulimit \(flag)`"))
             }
         }
+
         let group = groupLimit { (try? Files.read($0)).map(GoText.string) }
         limits.append((group, "raise the memory limit of the container"))
         return limits.min { $0.bytes < $1.bytes } ?? limits[0]
@@ -39,13 +40,16 @@ package enum Memory {
         for line in read("/proc/self/cgroup")?.split(separator: "\n") ?? [] {
             let fields = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
             guard fields.count == 3, ["", "memory"].contains(fields[1]) else { continue }
-            let (folders, file) = (fields[2].split(separator: "/"), fields[1].isEmpty ? "max" : "limit_in_bytes")
+
+            let folders = fields[2].split(separator: "/")
+            let file = fields[1].isEmpty ? "max" : "limit_in_bytes"
             for depth in 0...folders.count {
                 let path = (["/sys/fs/cgroup", fields[1]] + folders.prefix(depth)).filter { !$0.isEmpty }
                 let text = read(path.joined(separator: "/") + "/memory." + file)
                 lowest = min(lowest, text.flatMap { Int($0.prefix(while: \.isNumber)) } ?? .max)
             }
         }
+
         return lowest
     }
 }

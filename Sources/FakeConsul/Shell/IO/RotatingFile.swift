@@ -29,15 +29,22 @@ final class RotatingFile {
     /// - Parameters:
     ///   - path: a path that ends in a slash is a directory; a name without an extension gets `.log`.
     ///   - standardName: the file's name in such a directory.
-    init(_ path: String, standardName: String = "consul.log", _ limits: Limits, now: @escaping () -> Instant)
-        throws(IOError)
-    {
+    init(
+        _ path: String,
+        standardName: String = "consul.log",
+        _ limits: Limits,
+        now: @escaping () -> Instant
+    ) throws(IOError) {
         self.limits = limits
         self.now = now
         let slash = path.utf8.lastIndex(of: UInt8(ascii: "/")).map { path.utf8.index(after: $0) }
         folder = slash.map { String(path[..<$0]) } ?? ""
         var name = slash.map { String(path[$0...]) } ?? path
-        if name.isEmpty { name = standardName }
+
+        if name.isEmpty {
+            name = standardName
+        }
+
         let dot = name.lastIndex(of: ".")
         stem = dot.map { String(name[..<$0]) } ?? name
         suffix = dot.map { String(name[$0...]) } ?? (limits.stampsName ? ".log" : "")
@@ -46,7 +53,11 @@ final class RotatingFile {
         try begin()
     }
 
-    deinit { if descriptor >= 0 { closeDescriptor(descriptor) } }
+    deinit {
+        if descriptor >= 0 {
+            closeDescriptor(descriptor)
+        }
+    }
 
     /// Writes lines. No line is split between two files.
     func write(_ lines: [[UInt8]]) throws(IOError) {
@@ -60,19 +71,25 @@ final class RotatingFile {
                 try prune()
                 try begin()
             }
+
             waiting += line
         }
+
         try put(waiting)
     }
 
     private func put(_ bytes: [UInt8]) throws(IOError) {
-        if bytes.isEmpty { return }
+        if bytes.isEmpty {
+            return
+        }
         try Files.write(descriptor, bytes, folder + stem + suffix)
         written += bytes.count
     }
 
     private func isDue(after more: Int) -> Bool {
-        if limits.bytes > 0 && written + more >= limits.bytes { return true }
+        if limits.bytes > 0 && written + more >= limits.bytes {
+            return true
+        }
         return limits.age > .zero && now() - begunAt >= limits.age
     }
 
@@ -86,6 +103,7 @@ final class RotatingFile {
 
     private func prune() throws(IOError) {
         guard limits.files != 0, limits.stampsName else { return }
+
         let found = try Files.names(in: folder.isEmpty ? "." : folder).filter {
             $0.utf8.count > stem.utf8.count + suffix.utf8.count && $0.hasPrefix(stem + "-") && $0.hasSuffix(suffix)
         }

@@ -8,7 +8,9 @@ struct SocketAddress: Sendable {
     private(set) var length: socklen_t
 
     /// Creates an empty address for the system to fill in.
-    init() { length = socklen_t(MemoryLayout<sockaddr_storage>.size) }
+    init() {
+        length = socklen_t(MemoryLayout<sockaddr_storage>.size)
+    }
 
     /// Returns nil if `ip` is not a numeric IPv4 or IPv6 address.
     init?(ip: String, port: UInt16) {
@@ -31,7 +33,12 @@ struct SocketAddress: Sendable {
     init?(unixPath path: String) {
         var address = sockaddr_un()
         let bytes = Array(path.utf8)
-        guard bytes.count < MemoryLayout.size(ofValue: address.sun_path), !bytes.contains(0) else { return nil }
+        guard bytes.count < MemoryLayout.size(ofValue: address.sun_path),
+            !bytes.contains(0)
+        else {
+            return nil
+        }
+
         address.sun_family = sa_family_t(AF_UNIX)
         withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: bytes) }
         self.init(address)
@@ -43,19 +50,24 @@ struct SocketAddress: Sendable {
             self.init(unixPath: name)
             return
         }
+
         let bytes = [0] + name.utf8.dropFirst()
         var address = sockaddr_un()
         guard bytes.count <= MemoryLayout.size(ofValue: address.sun_path) else { return nil }
+
         address.sun_family = sa_family_t(AF_UNIX)
         withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: bytes) }
         self.init(address)
+
         // An abstract name has no zero at its end. The address's length says where it ends.
         length = socklen_t((MemoryLayout<sockaddr_un>.offset(of: \.sun_path) ?? 2) + bytes.count)
     }
 
     private init<Address>(_ address: Address) {
         length = socklen_t(MemoryLayout<Address>.size)
-        withUnsafeMutableBytes(of: &storage) { room in withUnsafeBytes(of: address) { room.copyMemory(from: $0) } }
+        withUnsafeMutableBytes(of: &storage) { room in
+            withUnsafeBytes(of: address) { room.copyMemory(from: $0) }
+        }
     }
 
     /// The local address of a socket.
@@ -95,13 +107,16 @@ struct SocketAddress: Sendable {
     /// The numeric IP address, or `@` for a path. IPv4 addresses look the same whether they came over IPv4 or IPv6.
     var host: String {
         switch family {
-        case AF_INET: return text(read(as: sockaddr_in.self).sin_addr, AF_INET)
+        case AF_INET:
+            return text(read(as: sockaddr_in.self).sin_addr, AF_INET)
         case AF_INET6:
             let found = text(read(as: sockaddr_in6.self).sin6_addr, AF_INET6)
             let mapped = "::ffff:"
             return found.hasPrefix(mapped) && found.utf8.contains(UInt8(ascii: "."))
-                ? String(found.dropFirst(mapped.count)) : found
-        default: return "@"
+                ? String(found.dropFirst(mapped.count))
+                : found
+        default:
+            return "@"
         }
     }
 
@@ -109,12 +124,14 @@ struct SocketAddress: Sendable {
     var text: String { isIP ? host.withPort(port) : host }
 
     func withPointer<Result>(_ body: (UnsafePointer<sockaddr>, socklen_t) -> Result) -> Result {
-        withUnsafePointer(to: storage) { $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { body($0, length) } }
+        withUnsafePointer(to: storage) {
+            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) { body($0, length) }
+        }
     }
 
-    mutating func mutate<Result>(_ body: (UnsafeMutablePointer<sockaddr>, UnsafeMutablePointer<socklen_t>) -> Result)
-        -> Result
-    {
+    mutating func mutate<Result>(
+        _ body: (UnsafeMutablePointer<sockaddr>, UnsafeMutablePointer<socklen_t>) -> Result
+    ) -> Result {
         withUnsafeMutablePointer(to: &storage) { storage in
             storage.withMemoryRebound(to: sockaddr.self, capacity: 1) { body($0, &length) }
         }

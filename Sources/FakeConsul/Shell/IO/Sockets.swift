@@ -4,7 +4,9 @@ import LibC
 
 /// The system's socket calls, for Linux and macOS. Sockets are non-blocking, and child processes do not inherit them.
 enum Sockets {
-    enum Kind { case stream, datagram }
+    enum Kind {
+        case stream, datagram
+    }
 
     static func open(_ family: Int32, _ kind: Kind) throws(SystemError) -> Int32 {
         let descriptor = Platform.socket(family, kind)
@@ -19,9 +21,15 @@ enum Sockets {
     /// Starts to connect. Returns false if the attempt is still running. The socket becomes writable when it ends.
     static func connect(_ descriptor: Int32, to address: SocketAddress) throws(SystemError) -> Bool {
         let result = address.withPointer { LibC.connect(descriptor, $0, $1) }
-        if result == 0 { return true }
+        if result == 0 {
+            return true
+        }
+
         let error = SystemError.last
-        if error.code == EINPROGRESS || error.isWouldBlock { return false }
+        if error.code == EINPROGRESS || error.isWouldBlock {
+            return false
+        }
+
         throw error
     }
 
@@ -33,7 +41,10 @@ enum Sockets {
         return code == 0 ? nil : SystemError(code)
     }
 
-    static func accept(_ listener: Int32, from address: inout SocketAddress) throws(SystemError) -> Int32 {
+    static func accept(
+        _ listener: Int32,
+        from address: inout SocketAddress
+    ) throws(SystemError) -> Int32 {
         let descriptor = address.mutate { Platform.accept(listener, $0, $1) }
         guard descriptor >= 0 else { throw .last }
         return descriptor
@@ -41,7 +52,11 @@ enum Sockets {
 
     /// Sends as many bytes from `start` on as the socket accepts now. If the peer is gone, throws instead of raising
     /// SIGPIPE.
-    static func send(_ descriptor: Int32, _ bytes: [UInt8], from start: Int = 0) throws(SystemError) -> Int {
+    static func send(
+        _ descriptor: Int32,
+        _ bytes: [UInt8],
+        from start: Int = 0
+    ) throws(SystemError) -> Int {
         try uninterrupted {
             bytes.withUnsafeBytes { sendOnce(descriptor, UnsafeRawBufferPointer(rebasing: $0[start...])) }
         }
@@ -56,7 +71,10 @@ enum Sockets {
     }
 
     /// Receives the available bytes. Returns zero at the end of the input.
-    static func receive(_ descriptor: Int32, into room: UnsafeMutableRawBufferPointer) throws(SystemError) -> Int {
+    static func receive(
+        _ descriptor: Int32,
+        into room: UnsafeMutableRawBufferPointer
+    ) throws(SystemError) -> Int {
         try uninterrupted { recv(descriptor, room.baseAddress, room.count, 0) }
     }
 
@@ -64,8 +82,12 @@ enum Sockets {
     @inline(__always) static func uninterrupted(_ call: () -> Int) throws(SystemError) -> Int {
         while true {
             let count = call()
-            if count >= 0 { return count }
-            if errno != EINTR { throw .last }
+            if count >= 0 {
+                return count
+            }
+            if errno != EINTR {
+                throw .last
+            }
         }
     }
 
@@ -75,14 +97,23 @@ enum Sockets {
     }
 
     /// Returns the bytes that a call reads into a buffer.
-    static func bytes(most count: Int, _ read: (UnsafeMutableBufferPointer<UInt8>) -> Int) throws(SystemError)
-        -> [UInt8]
-    {
+    static func bytes(
+        most count: Int,
+        _ read: (UnsafeMutableBufferPointer<UInt8>) -> Int
+    ) throws(SystemError) -> [UInt8] {
         var failure: SystemError?
         let bytes = [UInt8](unsafeUninitializedCapacity: count) { room, filled in
-            do throws(SystemError) { filled = try uninterrupted { read(room) } } catch { failure = error }
+            do throws(SystemError) {
+                filled = try uninterrupted { read(room) }
+            } catch {
+                failure = error
+            }
         }
-        if let failure { throw failure }
+
+        if let failure {
+            throw failure
+        }
+
         return bytes
     }
 
@@ -90,13 +121,22 @@ enum Sockets {
     static func pipe(blocksWriter: Bool = false) throws(SystemError) -> (reader: Int32, writer: Int32) {
         var ends: [Int32] = [-1, -1]
         guard LibC.pipe(&ends) == 0 else { throw .last }
-        for end in ends { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
-        for end in ends.dropLast(blocksWriter ? 1 : 0) { _ = fcntl(end, F_SETFL, O_NONBLOCK) }
+
+        for end in ends {
+            _ = fcntl(end, F_SETFD, FD_CLOEXEC)
+        }
+
+        for end in ends.dropLast(blocksWriter ? 1 : 0) {
+            _ = fcntl(end, F_SETFL, O_NONBLOCK)
+        }
+
         return (ends[0], ends[1])
     }
 
     /// Half-closes the connection: sends a FIN, but can still receive.
-    static func endOutput(_ descriptor: Int32) { _ = shutdown(descriptor, Int32(SHUT_WR)) }
+    static func endOutput(_ descriptor: Int32) {
+        _ = shutdown(descriptor, Int32(SHUT_WR))
+    }
 
     /// Makes `close` send a RST.
     static func resetOnClose(_ descriptor: Int32) {
@@ -113,7 +153,9 @@ enum Sockets {
 
     /// Receives one datagram and its sender's address. Bytes that do not fit into `room` are lost.
     static func receive(
-        _ descriptor: Int32, into room: UnsafeMutableRawBufferPointer, from address: inout SocketAddress
+        _ descriptor: Int32,
+        into room: UnsafeMutableRawBufferPointer,
+        from address: inout SocketAddress
     ) throws(SystemError) -> Int {
         try uninterrupted {
             address = SocketAddress()

@@ -14,25 +14,35 @@ final class Syslog {
     private static let facilities = [
         "KERN", "USER", "MAIL", "DAEMON", "AUTH", "SYSLOG", "LPR", "NEWS", "UUCP", "CRON", "AUTHPRIV", "FTP",
     ]
+
     private static let noticeLevel = 5
 
     /// - Parameter facility: `DAEMON`, `LOCAL0` ...
     init(facility: String, paths: [String] = Syslog.paths) throws(IOError) {
         guard let number = Self.number(of: facility) else { throw IOError(Self.failure) }
+
         priority = number * 8 + Self.noticeLevel
         for path in paths {
-            guard let address = SocketAddress(unixPath: path), let opened = try? Sockets.open(address.family, .datagram)
-            else { continue }
+            guard let address = SocketAddress(unixPath: path),
+                let opened = try? Sockets.open(address.family, .datagram)
+            else {
+                continue
+            }
+
             if (try? Sockets.connect(opened, to: address)) != nil {
                 descriptor = opened
                 return
             }
+
             closeDescriptor(opened)
         }
+
         throw IOError(Self.failure)
     }
 
-    deinit { closeDescriptor(descriptor) }
+    deinit {
+        closeDescriptor(descriptor)
+    }
 
     /// - Parameter time: the real time.
     func write(_ line: String, at time: Instant) {
@@ -42,8 +52,17 @@ final class Syslog {
 
     private static func number(of facility: String) -> Int? {
         let name = facility.uppercased()
-        if let known = facilities.firstIndex(of: name) { return known }
-        guard name.hasPrefix("LOCAL"), let local = Int(name.dropFirst(5)), (0...7).contains(local) else { return nil }
+        if let known = facilities.firstIndex(of: name) {
+            return known
+        }
+
+        guard name.hasPrefix("LOCAL"),
+            let local = Int(name.dropFirst(5)),
+            (0...7).contains(local)
+        else {
+            return nil
+        }
+
         return 16 + local
     }
 
@@ -75,9 +94,13 @@ struct ServiceNotifier {
     /// Sends the state. As with Consul, a message that cannot be sent is lost.
     func tell(_ state: State) {
         guard let descriptor = try? Sockets.open(address.family, .datagram) else { return }
+
         var message = state.rawValue
         // Services with `Type=notify-reload` must report when the reload began.
-        if state == .reloading { message += "\nMONOTONIC_USEC=\(WallClock.monotonicMicroseconds)" }
+        if state == .reloading {
+            message += "\nMONOTONIC_USEC=\(WallClock.monotonicMicroseconds)"
+        }
+
         Sockets.send(descriptor, Array(message.utf8), to: address)
         closeDescriptor(descriptor)
     }
@@ -96,27 +119,37 @@ package final class SignalSource: ReadinessHandler {
         self.loop = loop
         self.signals = signals
         self.tell = tell
-        guard let ends = try? Sockets.pipe() else { preconditionFailure("no pipe: \(SystemError.last.words)") }
+        guard let ends = try? Sockets.pipe() else {
+            preconditionFailure("no pipe: \(SystemError.last.words)")
+        }
+
         (readingEnd, signalPipe) = ends
         precondition(loop.watch(readingEnd, self), "cannot watch signals")
+
         // Dispatch blocks signals on its threads, and child processes inherit that. So unblock them here.
         var ours = sigset_t()
         sigemptyset(&ours)
+
         for number in signals {
             _ = signal(number, noteSignal)
             sigaddset(&ours, number)
         }
+
         pthread_sigmask(SIG_UNBLOCK, &ours, nil)
     }
 
     func ready(_ readiness: Readiness) {
         var number: UInt8 = 0
-        while read(readingEnd, &number, 1) == 1 { tell(Int32(number)) }
+        while read(readingEnd, &number, 1) == 1 {
+            tell(Int32(number))
+        }
     }
 
     /// Restores the default handlers.
     package func close() {
-        for number in signals { _ = signal(number, SIG_DFL) }
+        for number in signals {
+            _ = signal(number, SIG_DFL)
+        }
         loop.close(readingEnd)
         closeDescriptor(signalPipe)
         signalPipe = -1

@@ -7,7 +7,9 @@ package enum Threads {
     /// The usual size for a main thread. Darwin's default for other threads, 512 KiB, is too small for the core.
     private static let stackSize = 8 << 20
 
-    package static func start(_ body: @escaping @Sendable () -> Void) { Platform.detach(create(body)) }
+    package static func start(_ body: @escaping @Sendable () -> Void) {
+        Platform.detach(create(body))
+    }
 
     package static var processors: Int { max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN))) }
 
@@ -15,7 +17,9 @@ package enum Threads {
     ///
     /// - Parameter bytesEach: the memory that an item needs at least. Fewer cores work if four times that is scarce.
     package static func map<Item: Sendable, Result: Sendable>(
-        _ items: [Item], bytesEach: Int = 0, _ work: @escaping @Sendable (Item) -> Result
+        _ items: [Item],
+        bytesEach: Int = 0,
+        _ work: @escaping @Sendable (Item) -> Result
     ) -> [Result] {
         let next = Locked(0)
         let results = Locked([Result?](repeating: nil, count: items.count))
@@ -27,12 +31,17 @@ package enum Threads {
                         defer { number += 1 }
                         return number
                     }
-                    if index >= items.count { return }
+
+                    if index >= items.count {
+                        return
+                    }
+
                     let result = work(items[index])
                     results { $0[index] = result }
                 }
             }
         }
+
         threads.forEach(Platform.join)
         return results { $0.compactMap { $0 } }
     }
@@ -53,11 +62,15 @@ package enum Threads {
 private final class ThreadBody: Sendable {
     let run: @Sendable () -> Void
 
-    init(_ run: @escaping @Sendable () -> Void) { self.run = run }
+    init(_ run: @escaping @Sendable () -> Void) {
+        self.run = run
+    }
 
     /// The start routine. macOS passes a pointer, Linux an optional one.
     static func run(_ box: UnsafeMutableRawPointer?) -> UnsafeMutableRawPointer? {
-        if let box { Unmanaged<ThreadBody>.fromOpaque(box).takeRetainedValue().run() }
+        if let box {
+            Unmanaged<ThreadBody>.fromOpaque(box).takeRetainedValue().run()
+        }
         return nil
     }
 }
@@ -112,8 +125,13 @@ final class JobQueue: Sendable {
         locked { state in
             state.jobs.append(job)
             let before = state.phase
-            if before == .asleep { state.phase = .awake }
-            if before == .ended { state.phase = .draining }
+            if before == .asleep {
+                state.phase = .awake
+            }
+            if before == .ended {
+                state.phase = .draining
+            }
+
             return before
         }
     }
@@ -121,7 +139,8 @@ final class JobQueue: Sendable {
     /// Marks the loop as ended. Returns true if there are jobs left, for which `drain` must be called.
     func end() -> Bool {
         locked { state in
-            (state.thread, state.phase) = (nil, state.jobs.isEmpty ? .ended : .draining)
+            state.thread = nil
+            state.phase = state.jobs.isEmpty ? .ended : .draining
             return state.phase == .draining
         }
     }
@@ -129,13 +148,22 @@ final class JobQueue: Sendable {
     /// Runs the jobs that are left after the loop's end, until the queue is empty.
     func drain(_ run: (Job) -> Void) {
         thread = pthread_self()
-        while let job = locked({ state in
-            if state.jobs.isEmpty { (state.thread, state.phase) = (nil, .ended) }
-            return state.jobs.isEmpty ? nil : state.jobs.removeFirst()
-        }) { run(job) }
+        while let job = locked(
+            { state in
+                if state.jobs.isEmpty {
+                    state.thread = nil
+                    state.phase = .ended
+                }
+                return state.jobs.isEmpty ? nil : state.jobs.removeFirst()
+            }
+        ) {
+            run(job)
+        }
     }
 
-    func takeAll() -> [Job] { locked { $0.jobs.takeAll() } }
+    func takeAll() -> [Job] {
+        locked { $0.jobs.takeAll() }
+    }
 
     /// Returns true if there are no jobs. The next `add` then asks its caller to wake the loop.
     func mayFallAsleep() -> Bool {
@@ -145,7 +173,9 @@ final class JobQueue: Sendable {
         }
     }
 
-    func wokeUp() { locked { $0.phase = .awake } }
+    func wokeUp() {
+        locked { $0.phase = .awake }
+    }
 
     var thread: pthread_t? {
         get { locked { $0.thread } }

@@ -16,8 +16,16 @@ final class Tunnel {
 
     /// The time that a client's bytes take longer to arrive.
     var delay = Duration.zero
+
     /// While this is true, the connection stays open, and nothing is passed on.
-    var isPaused = false { didSet { if oldValue && !isPaused { loop.later(proceed) } } }
+    var isPaused = false {
+        didSet {
+            if oldValue && !isPaused {
+                loop.later(proceed)
+            }
+        }
+    }
+
     private let loop: EventLoop
     private let target: String
     private let dialer: Dialer
@@ -34,7 +42,9 @@ final class Tunnel {
     ///   - target: the program's address, `host:port`.
     ///   - ended: called once when the connection ends, but not after `reset`.
     init(_ descriptor: Int32, to target: String, on loop: EventLoop, ended: @escaping (End) -> Void) {
-        (self.loop, self.target, self.ended) = (loop, target, ended)
+        self.loop = loop
+        self.target = target
+        self.ended = ended
         dialer = Dialer(loop: loop, resolver: Resolver(loop: loop))
         watch(descriptor, as: client)
     }
@@ -46,16 +56,24 @@ final class Tunnel {
     }
 
     private func watch(_ descriptor: Int32, as side: Side) {
-        (side.descriptor, side.tunnel) = (descriptor, self)
+        side.descriptor = descriptor
+        side.tunnel = self
         // The first event follows at once, because the socket is writable.
-        if !loop.watch(descriptor, side) { end(.unreachable("epoll_ctl: \(SystemError.last.words)")) }
+        if !loop.watch(descriptor, side) {
+            end(.unreachable("epoll_ctl: \(SystemError.last.words)"))
+        }
     }
 
     fileprivate func ready(_ side: Side, _ readiness: Readiness) {
         let isEnding = !readiness.isDisjoint(with: [.inputEnded, .failed])
         // A client that has only ended its output still waits for the answer.
-        if isPaused && side.isClient && readiness.contains(.failed) { return end(.closed(byClient: true)) }
-        if side.hasEnded && readiness.contains(.failed) { return end(.reset(byClient: side.isClient)) }
+        if isPaused && side.isClient && readiness.contains(.failed) {
+            return end(.closed(byClient: true))
+        }
+        if side.hasEnded && readiness.contains(.failed) {
+            return end(.reset(byClient: side.isClient))
+        }
+
         side.isEnding = isEnding
         if isEnding || readiness.contains(.readable) {
             if side.isClient && delay > .zero {
@@ -67,11 +85,15 @@ final class Tunnel {
                 side.canRead = true
             }
         }
+
         proceed()
     }
 
     private func proceed() {
-        if isPaused || client.tunnel == nil { return }
+        if isPaused || client.tunnel == nil {
+            return
+        }
+
         if program.tunnel != nil {
             pass(from: client, to: program)
             pass(from: program, to: client)
@@ -89,33 +111,51 @@ final class Tunnel {
     private func pass(from source: Side, to target: Side) {
         for _ in 0..<Self.maxReadsPerTurn {
             guard !isPaused, target.flush(), source.canRead, source.tunnel != nil else { return }
+
             do throws(SystemError) {
                 let count = try Sockets.receive(source.descriptor, into: loop.scratch)
                 // After a short read, the socket is empty. But the end of the input takes another read.
                 source.canRead = count == loop.scratch.count || source.isEnding && count > 0
                 target.send(UnsafeRawBufferPointer(rebasing: loop.scratch[..<count]))
-                if count > 0 { continue }
+
+                if count > 0 {
+                    continue
+                }
+
                 source.hasEnded = true
                 Sockets.endOutput(target.descriptor)
-                if target.hasEnded { end(.closed(byClient: target.isClient)) }
+
+                if target.hasEnded {
+                    end(.closed(byClient: target.isClient))
+                }
             } catch {
                 source.canRead = false
-                if !error.isWouldBlock { end(.reset(byClient: source.isClient)) }
+                if !error.isWouldBlock {
+                    end(.reset(byClient: source.isClient))
+                }
             }
+
             return
         }
+
         loop.later { [self] in pass(from: source, to: target) }
     }
 
     fileprivate func end(_ end: End) {
-        if case .closed = end { close(resets: false) } else { close(resets: true) }
+        if case .closed = end {
+            close(resets: false)
+        } else {
+            close(resets: true)
+        }
         ended.take()?(end)
     }
 
     private func close(resets: Bool) {
         dialer.cancel()
         for side in [client, program] where side.tunnel != nil {
-            if resets { Sockets.resetOnClose(side.descriptor) }
+            if resets {
+                Sockets.resetOnClose(side.descriptor)
+            }
             loop.closeOnce(&side.descriptor)
             side.tunnel = nil
         }
@@ -134,22 +174,35 @@ private final class Side: ReadinessHandler {
     /// Bytes that the socket has not taken yet.
     private var rest: [UInt8] = []
 
-    init(isClient: Bool) { self.isClient = isClient }
+    init(isClient: Bool) {
+        self.isClient = isClient
+    }
 
-    func ready(_ readiness: Readiness) { tunnel?.ready(self, readiness) }
+    func ready(_ readiness: Readiness) {
+        tunnel?.ready(self, readiness)
+    }
 
     /// Returns true if nothing is left to send.
     func flush() -> Bool {
         let waiting = rest
-        if !waiting.isEmpty { waiting.withUnsafeBytes(send) }
+        if !waiting.isEmpty {
+            waiting.withUnsafeBytes(send)
+        }
         return rest.isEmpty
     }
 
     func send(_ bytes: UnsafeRawBufferPointer) {
         var sent = bytes.count
-        do throws(SystemError) { sent = try Sockets.send(descriptor, bytes) } catch {
-            if error.isWouldBlock { sent = 0 } else if hasEnded { tunnel?.end(.reset(byClient: isClient)) }
+        do throws(SystemError) {
+            sent = try Sockets.send(descriptor, bytes)
+        } catch {
+            if error.isWouldBlock {
+                sent = 0
+            } else if hasEnded {
+                tunnel?.end(.reset(byClient: isClient))
+            }
         }
+
         rest = sent < bytes.count ? Array(bytes[sent...]) : []
     }
 }

@@ -12,33 +12,53 @@ final class AuditLog: EventLoop.Participant {
     init(of host: Host, _ settings: AgentConfiguration.Audit) {
         self.host = host
         random = host.world.cluster.random.fork("audit")
-        for sink in settings.sinks { add(sink) }
+        for sink in settings.sinks {
+            add(sink)
+        }
     }
 
     private func add(_ sink: AgentConfiguration.Audit.Sink) {
         let rotates = sink.rotateBytes > 0 || sink.rotateDuration > .zero
         let limits = RotatingFile.Limits(
-            bytes: sink.rotateBytes, age: sink.rotateDuration, files: sink.rotateMaxFiles, stampsName: rotates,
-            mode: .init(truncatingIfNeeded: sink.mode))
+            bytes: sink.rotateBytes,
+            age: sink.rotateDuration,
+            files: sink.rotateMaxFiles,
+            stampsName: rotates,
+            mode: .init(truncatingIfNeeded: sink.mode)
+        )
+
         do throws(IOError) {
             let clock = host.loop.clock
             let file = try RotatingFile(sink.path, standardName: "audit.json", limits) { clock.now }
             sinks.append((sink.name, file))
-        } catch { fail(sink.name, error) }
+        } catch {
+            fail(sink.name, error)
+        }
     }
 
     private func fail(_ sink: String, _ error: IOError) {
-        let line = AgentLog.Line("agent.audit", "sink cannot be written", ["sink": sink, "error": error.message])
+        let line = AgentLog.Line(
+            "agent.audit",
+            "sink cannot be written",
+            ["sink": sink, "error": error.message]
+        )
         host.world.cluster.log(.error, line, of: host.ownAgent(0))
     }
 
     func began(_ request: Request, id: RequestID, at agent: Int) {
         guard !sinks.isEmpty, request.path.starts(with: "/v1/".utf8) else { return }
+
         let event = AuditEvent(
-            id: random.uuid(), time: host.now, identity: identity(behind: request, at: agent),
-            method: request.method.name, endpoint: Redaction.url(path: request.rawPath, query: request.rawQuery),
-            client: request.remoteAddress, userAgent: request.headers[.userAgent] ?? "",
-            host: request.headers[.host] ?? "")
+            id: random.uuid(),
+            time: host.now,
+            identity: identity(behind: request, at: agent),
+            method: request.method.name,
+            endpoint: Redaction.url(path: request.rawPath, query: request.rawQuery),
+            client: request.remoteAddress,
+            userAgent: request.headers[.userAgent] ?? "",
+            host: request.headers[.host] ?? ""
+        )
+
         open[id] = event
         waiting.append(event.line(.start, at: host.now))
     }
@@ -49,7 +69,9 @@ final class AuditLog: EventLoop.Participant {
         waiting.append(event.line(.complete, at: host.now, status: status))
     }
 
-    func ended(_ id: RequestID) { open[id] = nil }
+    func ended(_ id: RequestID) {
+        open[id] = nil
+    }
 
     /// Returns the identity of a request's token, if the agent is a server and knows it. A client agent does not ask
     /// the servers, because logging must not change the simulation.
@@ -58,15 +80,19 @@ final class AuditLog: EventLoop.Participant {
         let sent = request.sentToken.isEmpty ? agent.tokens.user : request.sentToken
         if let token = agent.server?.store.acl.token(secret: sent.isEmpty ? ACLToken.anonymousSecret : sent) {
             return AuditEvent.Identity(
-                accessorID: token.accessorID, description: token.description,
-                createdAt: token.createTime == .zeroValue ? nil : token.createTime)
+                accessorID: token.accessorID,
+                description: token.description,
+                createdAt: token.createTime == .zeroValue ? nil : token.createTime
+            )
         }
+
         guard sent.isEmpty || !agent.configuration.acl.isEnabled else { return AuditEvent.Identity() }
         return AuditEvent.Identity(accessorID: Authorizer.anonymousID, description: "Anonymous Token")
     }
 
     func flush() {
         guard !waiting.isEmpty else { return }
+
         let lines = waiting.takeAll()
         sinks = sinks.filter { name, file in
             do throws(IOError) {
@@ -109,16 +135,30 @@ struct AuditEvent {
     func line(_ stage: Stage, at now: Instant, status: Int? = nil) -> [UInt8] {
         let created: JSONMembers = identity.createdAt.map { ["create_time": $0] } ?? [:]
         let request: JSONMembers = [
-            "operation": method, "endpoint": endpoint, "remote_addr": client, "user_agent": userAgent, "host": host,
+            "operation": method,
+            "endpoint": endpoint,
+            "remote_addr": client,
+            "user_agent": userAgent,
+            "host": host,
         ]
+
         let response: JSONMembers = status.map { ["status": String($0)] } ?? [:]
         let payload = JSONValue.object(
             merging: [
-                "id": id, "version": "1", "type": "HTTPEvent", "timestamp": time,
+                "id": id,
+                "version": "1",
+                "type": "HTTPEvent",
+                "timestamp": time,
                 "auth": JSONValue.object(
-                    merging: ["accessor_id": identity.accessorID, "description": identity.description], created),
+                    merging: ["accessor_id": identity.accessorID, "description": identity.description],
+                    created
+                ),
                 "request": request,
-            ], response.isEmpty ? [:] : ["response": response], ["stage": stage.rawValue])
+            ],
+            response.isEmpty ? [:] : ["response": response],
+            ["stage": stage.rawValue]
+        )
+
         var json = JSONWriter()
         json.members(["created_at": now, "event_type": "audit", "payload": payload])
         return json.bytes + [UInt8(ascii: "\n")]

@@ -6,7 +6,9 @@ extension Host {
     func listenForCalls() throws(IOError) {
         for instance in world.cluster.instances.all where world.cluster.links[instance.machine] != .dead {
             let door = prepareSite(of: instance)
-            do throws(IOError) { _ = try open(door, ListenerID(agent: instance.number, number: 0)) } catch {
+            do throws(IOError) {
+                _ = try open(door, ListenerID(agent: instance.number, number: 0))
+            } catch {
                 throw IOError(Self.explain(error, instance))
             }
         }
@@ -15,10 +17,12 @@ extension Host {
     /// Opens the listener of an instance that has started, perhaps at a new address.
     func listen(toInstance number: Int) {
         guard http != nil, let instance = world.cluster.instances[number] else { return }
+
         if sites[number]?.doors.first?.address.text != instance.location {
             http?.close(ListenerID(agent: number, number: 0), resettingConnections: true)
             _ = prepareSite(of: instance)
         }
+
         sites[number]?.closedBy.remove(.process)
         reopen(number)
         adjustConnections(to: number)
@@ -33,12 +37,18 @@ extension Host {
     }
 
     private func prepareSite(of instance: Instance) -> AgentDoor {
-        let address = ListenAddress.tcp(ip: instance.address.description, port: UInt16(clamping: instance.port))
+        let address = ListenAddress.tcp(
+            ip: instance.address.description,
+            port: UInt16(clamping: instance.port)
+        )
+
         var site = sites[instance.number] ?? AgentSite()
         site.options.limiter.maxPerClient = 0
+
         if !instance.settings.forward.isEmpty {
             site.options.admit = { [unowned self] in openTunnel($0, from: $1, through: instance) }
         }
+
         site.doors = [AgentDoor(service: .http, address: address)]
         sites[instance.number] = site
         return site.doors[0]
@@ -48,10 +58,13 @@ extension Host {
     private static func explain(_ error: IOError, _ instance: Instance) -> String {
         let stanza = "simulation { instances \"\(instance.settings.service)\" { ... } }"
         let front = "the instance \(instance.name) cannot listen: \(error.message). "
-        if error.message.contains("too many open files") { return String(front.dropLast(2)) }
+        if error.message.contains("too many open files") {
+            return String(front.dropLast(2))
+        }
         if error.message.contains("assign requested address") {
             return front + "Set address to one of this machine's in \(stanza), or leave it out"
         }
+
         return front + "If another program uses the port, end it, or set another port in \(stanza)"
     }
 }
@@ -68,20 +81,26 @@ extension InstancePlaces {
         for number in 0..<512 where outward == nil {
             places.block = UInt64(0x7f40_0000 + number * size)
             let last = IPAddress(v4: UInt32(0x7f40_0000 + (number + 1) * size - 1))
-            do throws(IOError) { return (places, try ListenAddress.tcp(ip: last.description, port: 8400).open()) } catch
-            {
+            do throws(IOError) {
+                return (places, try ListenAddress.tcp(ip: last.description, port: 8400).open())
+            } catch {
                 // macOS has only one loopback address.
-                if error.message.contains("assign requested address") { break }
+                if error.message.contains("assign requested address") {
+                    break
+                }
             }
         }
+
         let shared = outward ?? .loopbackV4
         places.block = UInt64(shared.v4 ?? 0)
+
         for port in stride(from: 16_000, to: 48_000, by: 4_000) {
             places.port = port + 1
             if let lock = try? ListenAddress.tcp(ip: shared.description, port: UInt16(port)).open() {
                 return (places, lock)
             }
         }
+
         return (places, -1)
     }
 }

@@ -14,7 +14,10 @@ struct AgentSite {
 }
 
 struct AgentDoor {
-    enum Service { case http, https, dns }
+    enum Service {
+        case http, https, dns
+    }
+
     let service: Service
     /// The address with the actual port, so that the listener opens again on the same one.
     let address: ListenAddress
@@ -34,7 +37,9 @@ enum ClosedListeners {
 }
 
 extension ListenerID {
-    init(agent: Int, number: Int) { self.init(agent << 16 | number) }
+    init(agent: Int, number: Int) {
+        self.init(agent << 16 | number)
+    }
 
     var agent: Int { number >> 16 }
 }
@@ -54,7 +59,10 @@ extension Host {
         openAgent = open
         var clients: [String: Int] = [:]
         for (agent, plan) in plan.agents.enumerated() {
-            if !plan.identity.isServer { clients[plan.identity.datacenter, default: 0] += 1 }
+            if !plan.identity.isServer {
+                clients[plan.identity.datacenter, default: 0] += 1
+            }
+
             let isFirst = clients[plan.identity.datacenter, default: 0] <= Self.listeningClients
             if isFirst || self.plan.agents.count <= Cluster.mostListed {
                 try open(agent)
@@ -68,26 +76,40 @@ extension Host {
     /// Opens the listeners of an agent, unless it has some.
     func listen(asked agent: Int) throws(IOError) {
         guard silentAgents.contains(agent) else { return }
+
         let reasons = sites[agent]?.closedBy ?? []
-        do throws(IOError) { try openAgent?(agent) } catch {
+        do throws(IOError) {
+            try openAgent?(agent)
+        } catch {
             closeDoors(of: agent) { _ in true }
             sites[agent] = AgentSite(closedBy: reasons)
             setAddress("", of: agent)
             throw error
         }
+
         silentAgents.remove(agent)
         // Nothing answers at the new ports while the agent is dead.
-        for reason in reasons { refuseConnections(to: agent, because: reason) }
+        for reason in reasons {
+            refuseConnections(to: agent, because: reason)
+        }
     }
 
     /// Opens the listeners of agents, and answers with their addresses.
     func listen(asked agents: [Int]) -> Response {
         // In a shared world, an agent may belong to another process, which listens.
         let own = agents.map { $0 - firstAgent }.filter(plan.agents.indices.contains)
-        if own.isEmpty { return .text("the agent has its own process: /sim/v1/cluster has its address", .badRequest) }
-        do throws(IOError) { for agent in own { try listen(asked: agent) } } catch {
+        if own.isEmpty {
+            return .text("the agent has its own process: /sim/v1/cluster has its address", .badRequest)
+        }
+
+        do throws(IOError) {
+            for agent in own {
+                try listen(asked: agent)
+            }
+        } catch {
             return .text(error.message, .badRequest)
         }
+
         return .json(Array(JSONValue.array(own.map { describe($0).document }).pretty(indentation: "    ").utf8))
     }
 
@@ -95,9 +117,14 @@ extension Host {
     func describe(_ agent: Int) -> JSONMembers {
         let plan = plan.agents[agent]
         return [
-            "name": plan.name, "node": plan.identity.nodeName, "datacenter": plan.identity.datacenter,
-            "server": plan.identity.isServer, "address": plan.identity.address, "http": addresses(of: agent),
-            "https": secureAddresses(of: agent), "dns": dnsAddresses(of: agent),
+            "name": plan.name,
+            "node": plan.identity.nodeName,
+            "datacenter": plan.identity.datacenter,
+            "server": plan.identity.isServer,
+            "address": plan.identity.address,
+            "http": addresses(of: agent),
+            "https": secureAddresses(of: agent),
+            "dns": dnsAddresses(of: agent),
         ]
     }
 
@@ -112,9 +139,12 @@ extension Host {
     ///   - addresses: the addresses for HTTP.
     ///   - secure: the addresses for HTTPS. If there are any, `openTLS` must have been called.
     /// - Returns: the HTTP addresses, as `host:port` or the path of a socket.
-    @discardableResult func listen(to addresses: [ListenAddress], secure: [ListenAddress] = [], of agent: Int)
-        throws(IOError) -> [String]
-    {
+    @discardableResult
+    func listen(
+        to addresses: [ListenAddress],
+        secure: [ListenAddress] = [],
+        of agent: Int
+    ) throws(IOError) -> [String] {
         let configuration = plan.agents[agent].configuration
         var site = AgentSite()
         site.options.limiter = ConnectionLimiter(maxPerClient: configuration.limits.httpMaxConnectionsPerClient)
@@ -128,20 +158,46 @@ extension Host {
     }
 
     /// Opens an agent's DNS listeners. Returns their addresses as `host:port`, each for UDP and TCP.
-    @discardableResult func listenForDNS(at addresses: [ListenAddress], of agent: Int) throws(IOError) -> [String] {
-        try open(addresses.filter { if case .tcp = $0 { true } else { false } }, for: .dns, of: agent)
+    @discardableResult
+    func listenForDNS(at addresses: [ListenAddress], of agent: Int) throws(IOError) -> [String] {
+        try open(
+            addresses.filter {
+                if case .tcp = $0 {
+                    true
+                } else {
+                    false
+                }
+            },
+            for: .dns,
+            of: agent
+        )
+
         return dnsAddresses(of: agent)
     }
 
-    private func open(_ addresses: [ListenAddress], for service: AgentDoor.Service, of agent: Int) throws(IOError) {
+    private func open(
+        _ addresses: [ListenAddress],
+        for service: AgentDoor.Service,
+        of agent: Int
+    ) throws(IOError) {
         for address in addresses {
             let number = sites[agent]?.doors.count ?? 0
-            let port = try open(AgentDoor(service: service, address: address), ListenerID(agent: agent, number: number))
+            let port = try open(
+                AgentDoor(service: service, address: address),
+                ListenerID(agent: agent, number: number)
+            )
+
             sites[agent, default: AgentSite()].doors.append(
-                AgentDoor(service: service, address: address.at(port: port)))
+                AgentDoor(service: service, address: address.at(port: port))
+            )
         }
+
         let listeners = ListenerAddresses(
-            http: self.addresses(of: agent), https: secureAddresses(of: agent), dns: dnsAddresses(of: agent))
+            http: self.addresses(of: agent),
+            https: secureAddresses(of: agent),
+            dns: dnsAddresses(of: agent)
+        )
+
         plan.agents[agent].identity.listeners = listeners
         ownAgent(agent).identity.listeners = listeners
     }
@@ -163,7 +219,11 @@ extension Host {
     func listenForControl(_ settings: AgentConfiguration.Simulation, httpPort: Int) throws(IOError) {
         var ip = IPAddress.loopbackV4
         var ports = httpPort == 0 ? [0] : RunningSimulation.ports + [0]
-        if case .ip(let configured, let port)? = settings.address { (ip, ports) = (configured, [port]) }
+        if case .ip(let configured, let port)? = settings.address {
+            ip = configured
+            ports = [port]
+        }
+
         simAccess = SimAccess(token: settings.token, isBeyondLoopback: !ip.isLoopback)
         let http = openServer()
         while true {
@@ -173,18 +233,26 @@ extension Host {
                 simAddress = ip.description(port: Int(try http.listen(to: address, as: .control)))
                 return
             } catch {
-                if ports.isEmpty { throw error }
+                if ports.isEmpty {
+                    throw error
+                }
                 isSimPortTaken = true
             }
         }
     }
 
     /// Returns an agent's HTTP addresses, even while a fault keeps them closed.
-    func addresses(of agent: Int) -> [String] { sites[agent]?.addresses(for: .http) ?? [] }
+    func addresses(of agent: Int) -> [String] {
+        sites[agent]?.addresses(for: .http) ?? []
+    }
 
-    func secureAddresses(of agent: Int) -> [String] { sites[agent]?.addresses(for: .https) ?? [] }
+    func secureAddresses(of agent: Int) -> [String] {
+        sites[agent]?.addresses(for: .https) ?? []
+    }
 
-    func dnsAddresses(of agent: Int) -> [String] { sites[agent]?.addresses(for: .dns) ?? [] }
+    func dnsAddresses(of agent: Int) -> [String] {
+        sites[agent]?.addresses(for: .dns) ?? []
+    }
 
     func refusesConnections(to agent: Int) -> Bool {
         sites[agent].map { !$0.closedBy.isDisjoint(with: [.process, .wire]) } ?? false
@@ -199,21 +267,31 @@ extension Host {
             flushDirectories()
             http?.flush()
         }
+
         closeDoors(of: agent) { $0.isClosed(by: [reason]) }
-        if reason == .process { requests.dropAll(to: firstAgent + agent) }
+        if reason == .process {
+            requests.dropAll(to: firstAgent + agent)
+        }
+
         resetTunnels(to: agent)
     }
 
     private func closeDoors(of agent: Int, where isChosen: (AgentDoor) -> Bool) {
         for (number, door) in (sites[agent]?.doors ?? []).enumerated() where isChosen(door) {
             let id = ListenerID(agent: agent, number: number)
-            if door.service == .dns { dns?.close(id) } else { http?.close(id, resettingConnections: true) }
+            if door.service == .dns {
+                dns?.close(id)
+            } else {
+                http?.close(id, resettingConnections: true)
+            }
         }
     }
 
     /// Opens an agent's listeners again, unless another reason keeps them closed.
     func acceptConnections(to agent: Int, despite reason: ClosedListeners) {
-        if sites[agent]?.closedBy.remove(reason) != nil { reopen(agent) }
+        if sites[agent]?.closedBy.remove(reason) != nil {
+            reopen(agent)
+        }
     }
 
     /// Opens the listeners of all agents again, whatever had closed them.
@@ -228,16 +306,30 @@ extension Host {
     func reopen(_ agent: Int) {
         // Both are nil after the end.
         guard http != nil || dns != nil, let site = sites[agent] else { return }
+
         var failure: String?
         for (number, door) in site.doors.enumerated() where !door.isClosed(by: site.closedBy) {
             let id = ListenerID(agent: agent, number: number)
-            if http?.isListening(id) == true || dns?.isListening(id) == true { continue }
-            do throws(IOError) { _ = try open(door, id) } catch { failure = error.message }
+            if http?.isListening(id) == true || dns?.isListening(id) == true {
+                continue
+            }
+
+            do throws(IOError) {
+                _ = try open(door, id)
+            } catch {
+                failure = error.message
+            }
         }
+
         guard let failure else { return }
+
         let line = AgentLog.Line("agent", "cannot listen again", ["error": failure])
         world.cluster.log(.error, line, of: ownAgent(world.cluster.instances[agent]?.agent ?? agent))
-        if site.isRetrying { return }
+
+        if site.isRetrying {
+            return
+        }
+
         sites[agent]?.isRetrying = true
         loop.schedule(after: Self.retryPause) { [weak self] in
             self?.sites[agent]?.isRetrying = false
@@ -249,6 +341,10 @@ extension Host {
 extension ListenAddress {
     /// Returns the same address with the port that the system chose.
     fileprivate func at(port: UInt16) -> ListenAddress {
-        if case .tcp(let ip, 0) = self { .tcp(ip: ip, port: port) } else { self }
+        if case .tcp(let ip, 0) = self {
+            .tcp(ip: ip, port: port)
+        } else {
+            self
+        }
     }
 }

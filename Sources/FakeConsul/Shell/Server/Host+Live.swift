@@ -21,46 +21,63 @@ extension Host {
         guard live.readers.count < Self.mostStreams else {
             return FaultRefusal("there are already \(Self.mostStreams) streams")
         }
+
         let isFirst = live.readers.isEmpty
         live.readers[id] = HistoryReader(from: world.readyAt)
         let headers = HTTPHeaders([(.contentType, "text/event-stream"), (.cacheControl, "no-store")])
         http?[id]?.beginStream(Response(headers: headers))
         tell(id)
-        if isFirst { loop.schedule(after: Self.round) { [weak self] in self?.tellNews() } }
+
+        if isFirst {
+            loop.schedule(after: Self.round) { [weak self] in self?.tellNews() }
+        }
+
         return nil
     }
 
     private func tellNews() {
         guard !live.readers.isEmpty else { return }
+
         loop.schedule(after: Self.round) { [weak self] in self?.tellNews() }
         run()
         var clock = clockState
-        (clock.now, clock.nextEvent) = (world.readyAt, nil)
+        clock.now = world.readyAt
+        clock.nextEvent = nil
         let events = world.cluster.trace.recorded
         live.quietRounds += 1
         guard live.told != (events, clock) || live.quietRounds == Self.mostQuietRounds else { return }
+
         live.told = (events, clock)
         live.quietRounds = 0
-        for id in live.readers.keys { tell(id) }
+
+        for id in live.readers.keys {
+            tell(id)
+        }
     }
 
     /// Sends a client what is new since its last message.
     private func tell(_ id: RequestID) {
         guard var reader = live.readers[id] else { return }
+
         var json = JSONWriter()
         json.object { json in
             json.member("clock", clockState)
             json.key("history")
             reader.write(world.history, of: world.cluster, to: &json)
         }
+
         live.readers[id] = reader
         let isSent = http?[id]?.sendPiece(Array("data: ".utf8) + json.bytes + Array("\n\n".utf8)) ?? false
-        if !isSent { live.readers[id] = nil }
+        if !isSent {
+            live.readers[id] = nil
+        }
     }
 
     /// Begins all streams anew, because there is a new world.
     func restartStreams() {
-        for id in live.readers.keys { live.readers[id] = HistoryReader(from: world.readyAt) }
+        for id in live.readers.keys {
+            live.readers[id] = HistoryReader(from: world.readyAt)
+        }
         live.told.clock = nil
     }
 
@@ -68,17 +85,23 @@ extension Host {
     func forward(_ request: Request, to agent: Int, for id: RequestID) {
         // In a shared world, the agent may belong to another process.
         guard !refusesConnections(to: agent - firstAgent) else { return respond(id, .badGateway) }
+
         var request = request
         if request.body.count > world.api.bodyLimit(path: request.path, at: world.cluster.agents[agent]) {
-            (request.body, request.bodyFault) = ([], .tooLong)
+            request.body = []
+            request.bodyFault = .tooLong
         }
+
         var isAnswered = false
         let forwarded = send(request, to: agent, onPiece: nil) { [unowned self] _, response in
             isAnswered = true
             live.forwarded[id] = nil
             respond(id, response ?? .badGateway)
         }
-        if !isAnswered { live.forwarded[id] = forwarded }
+
+        if !isAnswered {
+            live.forwarded[id] = forwarded
+        }
     }
 
     /// Ends what a client of the control address has waited for. Returns false if it was something else.
@@ -102,16 +125,25 @@ extension Host {
         case .scenario(let name, let seed):
             guard let shelf else { return respond(id, .text("there are no scenarios here", .notFound)) }
             play(for: id) { Array(try shelf.play(name, seed).utf8) }
-        case .recording(let file): play(for: id) { try Replay.history(of: file) }
+        case .recording(let file):
+            play(for: id) { try Replay.history(of: file) }
         }
     }
 
     private func play(for id: RequestID, _ work: @escaping @Sendable () throws -> [UInt8]) {
-        guard !isPlaying else { return respond(id, .text("another run is being played", .tooManyRequests)) }
+        guard !isPlaying else {
+            return respond(id, .text("another run is being played", .tooManyRequests))
+        }
+
         isPlaying = true
         Threads.start { [loop] in
             let response: Response
-            do { response = .json(try work()) } catch { response = .text("\(error)", .badRequest) }
+            do {
+                response = .json(try work())
+            } catch {
+                response = .text("\(error)", .badRequest)
+            }
+
             loop.perform {
                 guard let host = loop.core as? Host else { return }
                 host.isPlaying = false

@@ -4,20 +4,32 @@
 extension Host: HTTPService {
     func bodyLimit(for head: RequestHead, at listener: ListenerID) -> Int {
         let path = head.request.path
-        if listener == .control || listener.agent >= Instance.first { return SimAPI.bodyLimit(path: path) }
+        if listener == .control || listener.agent >= Instance.first {
+            return SimAPI.bodyLimit(path: path)
+        }
         return world.api.bodyLimit(path: path, at: ownAgent(listener.agent))
     }
 
     func readTimeouts(at listener: ListenerID) -> ReadTimeouts? {
-        if listener == .control || listener.agent >= Instance.first { return nil }
+        if listener == .control || listener.agent >= Instance.first {
+            return nil
+        }
         return ownAgent(listener.agent).configuration.readTimeouts
     }
 
     func received(_ request: Request, id: RequestID, at listener: ListenerID) {
-        if listener == .control { return receivedControl(request, id: id) }
-        if listener.agent >= Instance.first { return world.received(request, id: id, at: listener.agent) }
+        if listener == .control {
+            return receivedControl(request, id: id)
+        }
+        if listener.agent >= Instance.first {
+            return world.received(request, id: id, at: listener.agent)
+        }
+
         // The request waits in its connection.
-        if isBetweenWorlds { return }
+        if isBetweenWorlds {
+            return
+        }
+
         lastTraffic = loop.now
         audit?.began(request, id: id, at: listener.agent)
         world.received(request, id: id, at: ownAgent(listener.agent).number)
@@ -36,13 +48,22 @@ extension Host: HTTPService {
             sleepers.remove(sleep)
             return false
         }
-        if endsLive(id) { return false }
+
+        if endsLive(id) {
+            return false
+        }
+
         let isAnswered = world.clientHungUp(id)
-        if !isAnswered { audit?.ended(id) }
+        if !isAnswered {
+            audit?.ended(id)
+        }
+
         return isAnswered
     }
 
-    func date(wallClock: Instant) -> Instant { clock.time(at: wallClock) }
+    func date(wallClock: Instant) -> Instant {
+        clock.time(at: wallClock)
+    }
 
     func handshakeFailed(with client: String, _ reason: String, at listener: ListenerID) {
         let line = AgentLog.Line("agent.http", "TLS handshake error", ["from": client, "error": reason])
@@ -58,9 +79,13 @@ extension Host {
         let answer = { [unowned self] (outcome: Result<Void, FaultRefusal>) in
             respond(pending.id, pending.answer(outcome.map { clockState }))
         }
-        if carryOutShared(pending.order, answer) { return }
+        if carryOutShared(pending.order, answer) {
+            return
+        }
+
         switch pending.order {
-        case .readClock: answer(.success(()))
+        case .readClock:
+            answer(.success(()))
         case .pause:
             clock.pause(at: loop.clock.now)
             answer(.success(()))
@@ -70,12 +95,20 @@ extension Host {
         case .reset:
             reset()
             answer(.success(()))
-        case .export(let target): ExporterScrape.run(target, on: self) { [unowned self] in respond(pending.id, $0) }
-        case .watch: if let refusal = watch(pending.id) { answer(.failure(refusal)) }
-        case .play(let film): play(film, for: pending.id)
-        case .listen(let agents): respond(pending.id, listen(asked: agents))
-        case .forward(let request, let agent): forward(request, to: agent, for: pending.id)
-        case .advance(let duration, let heartbeats): jump(.by(duration), heartbeats, landed: answer)
+        case .export(let target):
+            ExporterScrape.run(target, on: self) { [unowned self] in respond(pending.id, $0) }
+        case .watch:
+            if let refusal = watch(pending.id) {
+                answer(.failure(refusal))
+            }
+        case .play(let film):
+            play(film, for: pending.id)
+        case .listen(let agents):
+            respond(pending.id, listen(asked: agents))
+        case .forward(let request, let agent):
+            forward(request, to: agent, for: pending.id)
+        case .advance(let duration, let heartbeats):
+            jump(.by(duration), heartbeats, landed: answer)
         case .advanceToNextEvent(let heartbeats):
             guard let next = nextEvent else { return answer(.failure(.noNextEvent)) }
             jump(.nextEvent(limit: next), heartbeats, landed: answer)
@@ -83,7 +116,9 @@ extension Host {
             sleepingClients[pending.id] = sleep(until: now + duration) { [unowned self] isOver in
                 sleepingClients[pending.id] = nil
                 sleepers.runs()
-                if isOver { answer(.success(())) }
+                if isOver {
+                    answer(.success(()))
+                }
             }
         }
     }
@@ -99,15 +134,20 @@ extension Host {
     /// Brings the world up to date, changes it, and carries out the effects.
     ///
     /// - Parameter order: the same change as a request, for recordings. Nil if `change` only reads.
-    @discardableResult func change<Result, Failure: Error>(
-        as order: @autoclosure () -> Fact?, _ change: (World) throws(Failure) -> Result
+    @discardableResult
+    func change<Result, Failure: Error>(
+        as order: @autoclosure () -> Fact?,
+        _ change: (World) throws(Failure) -> Result
     ) throws(Failure) -> Result {
         run()
-        if let recorder = world.recorder, let order = order() { recorder.note(order) }
+        if let recorder = world.recorder, let order = order() {
+            recorder.note(order)
+        }
         defer {
             world.cluster.settle()
             run()
         }
+
         return try change(world)
     }
 }
@@ -115,13 +155,20 @@ extension Host {
 /// Lets simulated clients run beside real ones. They act during a turn of the loop, which also carries out their
 /// requests.
 extension Host: WorldDriver {
-    @discardableResult func after(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
+    @discardableResult
+    func after(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
         // A client that wakes up late counts from its own deadline. A shared cluster stands still between its events.
         let start = sharing?.keepsOrder == true ? now : min(now, world.cluster.now)
-        return sleepers.add(until: start + delay, actsAtOnce: true) { isOver in if isOver { work() } }
+        return sleepers.add(until: start + delay, actsAtOnce: true) { isOver in
+            if isOver {
+                work()
+            }
+        }
     }
 
-    func cancel(_ timer: EventID) { sleepers.remove(timer) }
+    func cancel(_ timer: EventID) {
+        sleepers.remove(timer)
+    }
 
     /// Does nothing, because the present turn of the loop carries out all effects.
     func carryOut() {}

@@ -10,8 +10,10 @@ extension Host {
         // Only a client agent with a process of its own can have these settings, because servers reject them.
         let autoTLS = { [unowned self] in ownAgents.first?.autoTLSCertificate }
         tls = try TLSAcceptor(
-            configuration.tls.https, timeout: configuration.limits.httpsHandshakeTimeout,
-            autoTLS: configuration.isGivenCertificates ? autoTLS : nil)
+            configuration.tls.https,
+            timeout: configuration.limits.httpsHandshakeTimeout,
+            autoTLS: configuration.isGivenCertificates ? autoTLS : nil
+        )
     }
 
     /// Reloads an agent that has no configuration files. Only its certificates can have changed.
@@ -21,15 +23,25 @@ extension Host {
         let old = ownAgent(agent).configuration
         var new = old
         new.tls.certificateEnd = TLSMaterial.certificateEnd(old.tls.internalRPC)
-        world.reload(ownAgent(agent).number, with: new.tls.certificateEnd == old.tls.certificateEnd ? nil : new)
+        world.reload(
+            ownAgent(agent).number,
+            with: new.tls.certificateEnd == old.tls.certificateEnd ? nil : new
+        )
+
         let agent = ownAgent(agent)
         probeTLS.forget()
+
         do throws(IOError) {
             try tls?.reload(agent.configuration.tls.https)
             return nil
         } catch {
             let words = "Failed reloading tls configuration: \(error.message)"
-            world.cluster.log(.error, AgentLog.Line("agent", "Reload config failed", ["error": words]), of: agent)
+            world.cluster.log(
+                .error,
+                AgentLog.Line("agent", "Reload config failed", ["error": words]),
+                of: agent
+            )
+
             return words
         }
     }
@@ -37,7 +49,9 @@ extension Host {
     /// Gives an agent a new configuration. Somebody may also have changed the files in its data directory. Health
     /// checks read their certificates again.
     func reload(_ agent: Int, with new: AgentConfiguration) throws(IOError) {
-        if isBetweenWorlds { throw IOError("the agent is entering another cluster. Try again") }
+        if isBetweenWorlds {
+            throw IOError("the agent is entering another cluster. Try again")
+        }
         world.reload(ownAgent(agent).number, with: new, try directories[agent]?.registrations())
         probeTLS.forget()
         sites[agent]?.options.limiter.maxPerClient = new.limits.httpMaxConnectionsPerClient
@@ -50,8 +64,12 @@ extension Host {
             audit = log
             record(log)
         }
+
         guard configuration.telemetry.sendsMetrics else { return }
-        for agent in plan.agents.indices { record(MetricsSender(of: self, agent: agent)) }
+
+        for agent in plan.agents.indices {
+            record(MetricsSender(of: self, agent: agent))
+        }
     }
 
     // MARK: Data directories
@@ -69,7 +87,9 @@ extension Host {
     /// Changes a file of an agent. Without a data directory, it writes nothing and only removes an administrator's
     /// files.
     func carryOut(_ file: LocalFile, of agent: Int) throws(IOError) {
-        if let directory = directories[agent] { return try directory.carryOut(file) }
+        if let directory = directories[agent] {
+            return try directory.carryOut(file)
+        }
         guard case .remove(.data, let name) = file, let administratorFolder else { return }
         try Files.remove(administratorFolder + "/" + name)
     }
@@ -77,10 +97,13 @@ extension Host {
     /// Empties an agent's data directory. The agent restarts as a new node.
     func wipe(_ agent: Int) {
         guard let directory = directories[agent] else { return }
+
         do throws(IOError) {
             try directory.wipe()
             try directory.keep(nodeID: ownAgent(agent).identity.nodeID)
-        } catch { fail(error) }
+        } catch {
+            fail(error)
+        }
     }
 
     /// Writes all buffered changes. No answer that depends on them is sent before. If writing fails, the world ends as
@@ -92,7 +115,11 @@ extension Host {
 
     func eachDirectory(_ body: (DataDirectory) throws(IOError) -> Void) {
         for (_, directory) in directories.sorted(by: { $0.key < $1.key }) {
-            do throws(IOError) { try body(directory) } catch { return fail(error) }
+            do throws(IOError) {
+                try body(directory)
+            } catch {
+                return fail(error)
+            }
         }
     }
 
@@ -106,21 +133,38 @@ extension Host {
         let token = configuration.acl.isEnabled ? configuration.acl.tokens.initialManagement : nil
         let release = configuration.simulation.release
         let settings: [(name: String, value: String?)] = [
-            ("CONSUL_HTTP_ADDR", addresses(of: agent).first.map { $0.contains("/") ? "unix://" + $0 : $0 }),
-            ("CONSUL_DNS_ADDR", dnsAddresses(of: agent).first), ("CONSUL_HTTP_TOKEN", token),
-            ("CONSUL_SIM_ADDR", simAddress), ("CONSUL_SIM_TOKEN", configuration.simulation.token),
-            (ConsulRelease.variable, release == .standard ? nil : release.description), ("PATH", Self.searchPath),
+            (
+                "CONSUL_HTTP_ADDR",
+                addresses(of: agent).first.map {
+                    $0.contains("/") ? "unix://" + $0 : $0
+                }
+            ),
+            ("CONSUL_DNS_ADDR", dnsAddresses(of: agent).first),
+            ("CONSUL_HTTP_TOKEN", token),
+            ("CONSUL_SIM_ADDR", simAddress),
+            ("CONSUL_SIM_TOKEN", configuration.simulation.token),
+            (ConsulRelease.variable, release == .standard ? nil : release.description),
+            ("PATH", Self.searchPath),
         ]
+
         let others = Environment.all.filter { variable in
             let name = variable.prefix { $0 != "=" }
             return !Self.clientVariables.contains(String(name)) && !settings.contains { $0.name == name }
         }
-        return others + settings.compactMap { name, value in value.flatMap { $0.isEmpty ? nil : "\(name)=\($0)" } }
+
+        return others
+            + settings.compactMap { name, value in
+                value.flatMap {
+                    $0.isEmpty ? nil : "\(name)=\($0)"
+                }
+            }
     }
 
     /// Our own PATH with this program's folder at the end, so that the command can call `fake-consul`.
     private static var searchPath: String? {
-        let path = Environment["PATH"], program = CommandLine.arguments[0]
+        let path = Environment["PATH"]
+        let program = CommandLine.arguments[0]
+
         // A program that was called without a path is on the PATH already.
         guard let path, program.contains("/"), let location = realpath(program, nil) else { return path }
         defer { free(location) }
@@ -138,4 +182,8 @@ extension Host {
 }
 
 /// The event loop writes the directories before the servers send their answers.
-extension Host: EventLoop.Participant { func flush() { flushDirectories() } }
+extension Host: EventLoop.Participant {
+    func flush() {
+        flushDirectories()
+    }
+}

@@ -54,11 +54,13 @@ extension Host {
             wake(true)
             return nil
         }
+
         let id = sleepers.add(until: deadline, wake: wake)
         if sleepers.awake == 0, jumps.turnsLeft != nil {
             jumps.turnsLeft = nil
             loop.later { [weak self] in self?.continueJump() }
         }
+
         return id
     }
 
@@ -67,7 +69,9 @@ extension Host {
         // Otherwise, a client that never waits could begin the time anew for ever.
         guard sleepers.withoutThread > 0 else { return }
         sleepers.runs()
-        if jumps.turnsLeft != nil, sleepers.withoutThread == 0 { waitForSleepers() }
+        if jumps.turnsLeft != nil, sleepers.withoutThread == 0 {
+            waitForSleepers()
+        }
     }
 
     /// Advances the cluster, and wakes the clients that are due.
@@ -95,10 +99,17 @@ extension Host {
 
     /// Ends all sleeps and jumps, because the simulation ends.
     func endSleepsAndJumps() {
-        while let wake = sleepers.takeNext(upTo: Instant(nanoseconds: .max)) { wake(false) }
+        while let wake = sleepers.takeNext(upTo: Instant(nanoseconds: .max)) {
+            wake(false)
+        }
+
         let left = jumps.queue
         jumps = Jumps()
-        for jump in left { jump.landed(.success(())) }
+
+        for jump in left {
+            jump.landed(.success(()))
+        }
+
         tellWatchers()
     }
 
@@ -113,36 +124,55 @@ extension Host {
     }
 
     func tellWatchersOfChange() {
-        if !watchers.isEmpty, watchedTrace != world.cluster.trace.recorded { tellWatchers() }
+        if !watchers.isEmpty, watchedTrace != world.cluster.trace.recorded {
+            tellWatchers()
+        }
     }
 
-    private func tellWatchers() { for tell in watchers.takeAll() { tell() } }
+    private func tellWatchers() {
+        for tell in watchers.takeAll() {
+            tell()
+        }
+    }
 
     // MARK: Jumps
 
     /// Moves the clock forward. Everything that is due on the way happens in order. When a sleeping client wakes up,
     /// the clock waits for it to act and go back to sleep.
     func jump(
-        _ goal: Jump.Goal, _ heartbeats: Heartbeats = .lapse, limit: Int = World.maxEventsPerMove,
+        _ goal: Jump.Goal,
+        _ heartbeats: Heartbeats = .lapse,
+        limit: Int = World.maxEventsPerMove,
         landed: @escaping (Result<Void, FaultRefusal>) -> Void
     ) {
         jumps.queue.append(Jump(goal: goal, heartbeats: heartbeats, limit: limit, landed: landed))
-        if jumps.queue.count == 1 { continueJump() }
+        if jumps.queue.count == 1 {
+            continueJump()
+        }
     }
 
     private func continueJump() {
         while let jump = jumps.queue.first, jumps.turnsLeft == nil {
-            if sleepers.awake > 0 { return waitForSleepers() }
+            if sleepers.awake > 0 {
+                return waitForSleepers()
+            }
+
             guard let target = jump.target else {
                 begin(jump)
                 continue
             }
-            do throws(FaultRefusal) { try move(to: min(target, sleepers.next ?? target), atMost: jump.limit) } catch {
+
+            do throws(FaultRefusal) {
+                try move(to: min(target, sleepers.next ?? target), atMost: jump.limit)
+            } catch {
                 end(.failure(error))
                 continue
             }
+
             run()
-            if now >= target, sleepers.awake == 0 { end(.success(())) }
+            if now >= target, sleepers.awake == 0 {
+                end(.success(()))
+            }
         }
     }
 
@@ -150,9 +180,13 @@ extension Host {
         run()
         // Any event may end the simulation, which also empties the queue.
         guard !jumps.queue.isEmpty else { return }
-        do throws(FaultRefusal) { try world.cluster.check(jump.heartbeats) } catch {
+
+        do throws(FaultRefusal) {
+            try world.cluster.check(jump.heartbeats)
+        } catch {
             return jumps.queue.removeFirst().landed(.failure(error))
         }
+
         jumps.queue[0].target = target(of: jump.goal)
         world.startHeartbeats(jump.heartbeats)
     }
@@ -160,7 +194,9 @@ extension Host {
     private func end(_ outcome: Result<Void, FaultRefusal>) {
         world.stopHeartbeats()
         run()
-        if !jumps.queue.isEmpty { jumps.queue.removeFirst().landed(outcome) }
+        if !jumps.queue.isEmpty {
+            jumps.queue.removeFirst().landed(outcome)
+        }
     }
 
     private func move(to target: Instant, atMost limit: Int) throws(FaultRefusal) {
@@ -174,7 +210,9 @@ extension Host {
     /// Advances the clock to the time that the cluster has reached.
     private func followCluster() {
         let ahead = world.cluster.now - now
-        if ahead > .zero { clock.advance(by: ahead, at: loop.clock.now) }
+        if ahead > .zero {
+            clock.advance(by: ahead, at: loop.clock.now)
+        }
     }
 
     private func target(of goal: Jump.Goal) -> Instant {
@@ -206,12 +244,16 @@ extension Host {
             jumps.turnsLeft = nil
             return continueJump()
         }
-        let end: @Sendable () -> Void = { [loop] in loop.perform { (loop.core as? Host)?.endTurn(wait, left) } }
+
+        let end: @Sendable () -> Void = { [loop] in
+            loop.perform { (loop.core as? Host)?.endTurn(wait, left) }
+        }
         loop.schedule(after: Self.turn) {
             // Clients in this process run on Swift's thread pool, so a turn lasts until the pool has a free thread.
             // Tasks of a higher priority have a queue of their own, which can be busy while the default one is free.
             Task.detached(priority: .userInitiated) { _ = Task.detached(operation: end) }
         }
+
         loop.schedule(after: Self.slowTurn, end)
     }
 
@@ -244,14 +286,21 @@ struct Sleepers {
     var count: Int { queue.count }
     var next: Instant? { queue.next }
 
-    @discardableResult mutating func add(until deadline: Instant, actsAtOnce: Bool = false, wake: @escaping Wake)
-        -> EventID
-    {
-        if !actsAtOnce { awake = max(0, awake - 1) }
+    @discardableResult
+    mutating func add(
+        until deadline: Instant,
+        actsAtOnce: Bool = false,
+        wake: @escaping Wake
+    ) -> EventID {
+        if !actsAtOnce {
+            awake = max(0, awake - 1)
+        }
         return queue.schedule(at: deadline, Sleeper(wake: wake, actsAtOnce: actsAtOnce))
     }
 
-    mutating func remove(_ id: EventID) { queue.cancel(id) }
+    mutating func remove(_ id: EventID) {
+        queue.cancel(id)
+    }
 
     /// Removes the client with the earliest deadline and returns its closure, if the deadline has come.
     mutating func takeNext(upTo time: Instant) -> Wake? {
@@ -263,7 +312,12 @@ struct Sleepers {
         return sleeper.wake
     }
 
-    mutating func runs() { withoutThread = max(0, withoutThread - 1) }
+    mutating func runs() {
+        withoutThread = max(0, withoutThread - 1)
+    }
 
-    mutating func forgetAwake() { (awake, withoutThread) = (0, 0) }
+    mutating func forgetAwake() {
+        awake = 0
+        withoutThread = 0
+    }
 }

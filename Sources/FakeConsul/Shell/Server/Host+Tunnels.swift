@@ -24,6 +24,7 @@ extension Host {
         guard var request = Request(method: "TCP", target: "/", headers: [], body: []) else {
             return closeDescriptor(descriptor)
         }
+
         request.remoteAddress = client.text
         tunnels.lastSerial += 1
         let id = RequestID(slot: RequestID.tunnelSlot, serial: tunnels.lastSerial)
@@ -35,6 +36,7 @@ extension Host {
 
     private func ended(_ id: RequestID, _ end: Tunnel.End) {
         guard let entry = tunnels.open.removeValue(forKey: id) else { return }
+
         var failure = "the program reset the connection"
         switch end {
         case .closed(byClient: true) where entry.tunnel.isPaused, .reset(byClient: true):
@@ -43,15 +45,20 @@ extension Host {
         case .closed:
             tunnels.unreachable.remove(entry.instance.number)
             return world.report(.relay(id, Response()))
-        case .reset: break
+        case .reset:
+            break
         case .unreachable(let reason):
             let target = entry.instance.settings.forward
             failure = "no program answers at \(target): start it, or change forward (\(reason))"
             guard tunnels.unreachable.insert(entry.instance.number).inserted else { break }
             let line = AgentLog.Line(
-                "agent", "cannot pass on a call", ["instance": entry.instance.name, "error": failure])
+                "agent",
+                "cannot pass on a call",
+                ["instance": entry.instance.name, "error": failure]
+            )
             world.cluster.log(.error, line, of: ownAgent(entry.instance.agent))
         }
+
         world.report(.relay(id, Response(status: .badGateway, body: Array(failure.utf8))))
     }
 
@@ -64,14 +71,19 @@ extension Host {
         case .respond(let id, _), .hangUp(let id, _, _), .drop(let id):
             guard let entry = tunnels.open.removeValue(forKey: id) else { return false }
             entry.tunnel.reset()
-        default: return false
+        default:
+            return false
         }
+
         return true
     }
 
     /// Resets the connections through one instance, or through all.
     func resetTunnels(to number: Int? = nil) {
-        if number == nil { tunnels.failedCalls.take()?.close() }
+        if number == nil {
+            tunnels.failedCalls.take()?.close()
+        }
+
         for (id, entry) in tunnels.open where number == nil || entry.instance.number == number {
             tunnels.open[id] = nil
             entry.tunnel.reset()
@@ -81,14 +93,24 @@ extension Host {
 
     /// Holds up or releases the connections to an instance, as its process and the network are now.
     func adjustConnections(to number: Int?) {
-        let instances = world.cluster.instances, changed = number.map { [instances[$0]] } ?? instances.all
+        let instances = world.cluster.instances
+        let changed = number.map { [instances[$0]] } ?? instances.all
         for case let instance? in changed {
             http?.setReachable(isReachable(instance), ListenerID(agent: instance.number, number: 0))
         }
-        for entry in tunnels.open.values where number == nil || entry.instance.number == number { adjust(entry) }
+
+        for entry in tunnels.open.values where number == nil || entry.instance.number == number {
+            adjust(entry)
+        }
+
         // A test may call an instance as soon as it has broken it.
-        if changed.contains(where: { $0.map(missesCalls) ?? false }) { return watchForFailedCalls() }
-        if tunnels.isReviewDue { return }
+        if changed.contains(where: { $0.map(missesCalls) ?? false }) {
+            return watchForFailedCalls()
+        }
+        if tunnels.isReviewDue {
+            return
+        }
+
         tunnels.isReviewDue = true
         loop.later { [weak self] in self?.reviewFailedCalls() }
     }
@@ -103,13 +125,24 @@ extension Host {
     }
 
     private func adjust(_ entry: InstanceTunnels.Entry) {
-        let instance = entry.instance, links = world.cluster.links
-        var delay = instance.settings.delay, isStuck = links[instance.machine] == .frozen
-        if case .stall(let time)? = instance.faults.gray { if let time { delay += time } else { isStuck = true } }
+        let instance = entry.instance
+        let links = world.cluster.links
+        var delay = instance.settings.delay
+        var isStuck = links[instance.machine] == .frozen
+
+        if case .stall(let time)? = instance.faults.gray {
+            if let time {
+                delay += time
+            } else {
+                isStuck = true
+            }
+        }
+
         if !links.isUniform {
             delay += links.quality(from: .outside, to: instance.machine).latency
             delay += links.quality(from: instance.machine, to: .outside).latency
         }
+
         entry.tunnel.delay = delay
         entry.tunnel.isPaused = !entry.isOpen || isStuck || !isReachable(instance)
     }
@@ -118,18 +151,24 @@ extension Host {
     private func reviewFailedCalls() {
         tunnels.isReviewDue = false
         let instances = world.cluster.instances
-        if instances.haveMoved || instances.all.contains(where: missesCalls) { return watchForFailedCalls() }
+        if instances.haveMoved || instances.all.contains(where: missesCalls) {
+            return watchForFailedCalls()
+        }
         tunnels.failedCalls.take()?.close()
     }
 
     private func watchForFailedCalls() {
         guard tunnels.failedCalls == nil, http != nil else { return }
+
         tunnels.failedCalls = FailedCalls(on: loop) { [unowned self] call in
             // The port of a blocking call is unknown, but an instance with an address of its own has only one.
             let instances = world.cluster.instances
             let ports = call.port > 0 ? [Int(call.port)] : instances.ports
             let locations = ports.lazy.map { call.ip.description(port: $0) }
-            guard let location = locations.first(where: { instances.instance(at: $0) != nil }) else { return }
+            guard let location = locations.first(where: { instances.instance(at: $0) != nil }) else {
+                return
+            }
+
             world.missed(location, by: "127.0.0.1:\(call.clientPort)")
         }
     }

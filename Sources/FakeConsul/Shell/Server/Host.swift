@@ -47,8 +47,12 @@ final class Host {
     private(set) var directories: [Int: DataDirectory]
     /// The folder in which agents without a data directory look for an administrator's files; nil for none.
     let administratorFolder: String?
+
     /// The TLS contexts for health checks. All agents have the same certificates.
-    private(set) lazy var probeTLS = ProbeTLSContexts { [unowned self] in ownAgent(0).configuration.tls.internalRPC }
+    private(set) lazy var probeTLS = ProbeTLSContexts { [unowned self] in
+        ownAgent(0).configuration.tls.internalRPC
+    }
+
     private lazy var externalTasks = ExternalTasks(loop: loop, tls: probeTLS)
     /// True for the world of a recording. It must not probe or run anything, because a stranger may have made it.
     private let isReplay: Bool
@@ -74,28 +78,42 @@ final class Host {
     ///   - administratorFolder: the folder in which the other agents look for an administrator's files.
     ///   - world: the world of a replayed recording, which continues with a paused clock; nil for a new world.
     init(
-        loop: EventLoop, plan: WorldPlan, directories: [Int: DataDirectory] = [:], administratorFolder: String? = nil,
+        loop: EventLoop,
+        plan: WorldPlan,
+        directories: [Int: DataDirectory] = [:],
+        administratorFolder: String? = nil,
         world: World? = nil
     ) {
         self.loop = loop
         var plan = plan
+
         // Faults can add instances later.
-        if world == nil { (plan.places, placeLock) = InstancePlaces.claim(for: plan) }
+        if world == nil {
+            (plan.places, placeLock) = InstancePlaces.claim(for: plan)
+        }
+
         self.plan = plan
         self.directories = directories
         self.administratorFolder = administratorFolder
         isReplay = world != nil
         let start = loop.clock.now
         var clock = VirtualClock(outside: start, inside: world?.cluster.now ?? start)
-        if plan.startsPaused || world != nil { clock.pause(at: start) }
+
+        if plan.startsPaused || world != nil {
+            clock.pause(at: start)
+        }
+
         self.clock = clock
         sharedClock = Locked(clock)
         self.world = world ?? World(plan, now: start)
         readDataFiles()
         self.plan.forgetData()
         loop.core = self
+
         // Must come before the servers, which send the answers.
-        if !directories.isEmpty || plan.recording != nil { loop.add(self) }
+        if !directories.isEmpty || plan.recording != nil {
+            loop.add(self)
+        }
     }
 
     /// Returns the server of all HTTP listeners. The first call creates it.
@@ -109,13 +127,24 @@ final class Host {
         let dns =
             self.dns
             ?? DNSServer(loop: loop) { [unowned self] packet, id, listener, isTCP, client in
-                world.report(.dns(packet, id, agent: ownAgent(listener.agent).number, isTCP: isTCP, client: client))
+                world.report(
+                    .dns(
+                        packet,
+                        id,
+                        agent: ownAgent(listener.agent).number,
+                        isTCP: isTCP,
+                        client: client
+                    )
+                )
             }
+
         self.dns = dns
         return dns
     }
 
-    func run() { _ = run(upTo: loop.clock.now) }
+    func run() {
+        _ = run(upTo: loop.clock.now)
+    }
 
     private func report(_ fact: Fact) {
         world.report(fact)
@@ -154,10 +183,12 @@ final class Host {
         endSleepsAndJumps()
         drop()
         world.recorder?.end()
+
         for recorder in recorders.takeAll() {
             recorder.flush()
             loop.remove(recorder)
         }
+
         // The recorders have asked it for this process's agents.
         sharing = nil
         audit = nil
@@ -165,9 +196,16 @@ final class Host {
         http = nil
         dns?.closeAll()
         dns = nil
-        if placeLock >= 0 { closeDescriptor(placeLock) }
+
+        if placeLock >= 0 {
+            closeDescriptor(placeLock)
+        }
+
         loop.remove(self)
-        for directory in directories.values { directory.close() }
+        for directory in directories.values {
+            directory.close()
+        }
+
         directories = [:]
     }
 
@@ -198,12 +236,15 @@ final class Host {
     ///   process died.
     func send(_ request: Request, to agent: Int = 0, answer: @escaping (Response?) -> Void) {
         guard failure == nil else { return answer(nil) }
+
         run()
         guard !refusesConnections(to: agent) else { return answer(nil) }
+
         let id = requests.add(to: agent) { [unowned self] _, response in
             flushDirectories()
             answer(failure == nil ? response : nil)
         }
+
         world.received(request, id: id, at: agent)
         run()
     }
@@ -211,7 +252,10 @@ final class Host {
 
 extension Host: EventLoop.Core {
     func run(upTo now: Instant) -> Instant? {
-        if let sharing, sharing.keepsOrder { return run(upTo: now, with: sharing) }
+        if let sharing, sharing.keepsOrder {
+            return run(upTo: now, with: sharing)
+        }
+
         catchUp(to: clock.time(at: now))
         settleRequests(at: now)
         carryOutEffects()
@@ -227,7 +271,9 @@ extension Host: EventLoop.Core {
         }
     }
 
-    func carryOutEffects() { world.carryOutEffects { carryOut($0) } }
+    func carryOutEffects() {
+        world.carryOutEffects { carryOut($0) }
+    }
 
     func respond(_ id: RequestID, _ response: Response) {
         lastTraffic = loop.now
@@ -249,33 +295,60 @@ extension Host: EventLoop.Core {
     func keepUpWithCluster(at now: Instant) {
         let lead = clock.isPaused ? .zero : Cluster.longestLead
         let excess = world.cluster.now - clock.time(at: now) - lead
-        if excess > .zero { clock.advance(by: excess, at: now) }
+        if excess > .zero {
+            clock.advance(by: excess, at: now)
+        }
     }
 
     func carryOut(_ effect: Effect) {
         guard let effect = ownPart(of: effect) else { return }
-        if requests.carryOut(effect, of: world) || isReplay && world.carryOutAlone(effect) { return }
-        if carryOutTunnel(effect) { return }
+
+        if requests.carryOut(effect, of: world) || isReplay && world.carryOutAlone(effect) {
+            return
+        }
+        if carryOutTunnel(effect) {
+            return
+        }
+
         switch effect {
         case .keep(let agent, let change):
-            do throws(IOError) { try directories[agent]?.keep(change) } catch { fail(error) }
+            do throws(IOError) {
+                try directories[agent]?.keep(change)
+            } catch {
+                fail(error)
+            }
         case .respond(let id, let response):
-            if let sharing { sharing.answer(id, response) } else { respond(id, response) }
-        case .control(let id, let order, let answer): orders.append(PendingOrder(id: id, order: order, answer: answer))
+            if let sharing {
+                sharing.answer(id, response)
+            } else {
+                respond(id, response)
+            }
+        case .control(let id, let order, let answer):
+            orders.append(PendingOrder(id: id, order: order, answer: answer))
         case .begin(let id, let response):
             audit?.answered(id, response.status.code)
             http?[id]?.beginStream(response)
-        case .send(let id, let piece): if http?[id]?.sendPiece(piece) != true { _ = world.clientHungUp(id) }
-        case .end(let id): http?[id]?.endStream()
+        case .send(let id, let piece):
+            if http?[id]?.sendPiece(piece) != true {
+                _ = world.clientHungUp(id)
+            }
+        case .end(let id):
+            http?[id]?.endStream()
         case .hangUp(let id, let manner, let response):
             audit?.ended(id)
             http?[id]?.hangUp(manner, response)
         case .probe(let id, let request):
             externalTasks.start(request, as: id) { [unowned self] in report(.probe(id, $0)) }
-        case .cancelProbe(let id): externalTasks.cancel(.probe(id))
+        case .cancelProbe(let id):
+            externalTasks.cancel(.probe(id))
         case .command(let id, let order):
             externalTasks.carryOut(order, of: id) { [unowned self] in report(.command(id, $0)) }
-        case .file(let agent, let file): do throws(IOError) { try carryOut(file, of: agent) } catch { fail(error) }
+        case .file(let agent, let file):
+            do throws(IOError) {
+                try carryOut(file, of: agent)
+            } catch {
+                fail(error)
+            }
         case .drop(let id):
             if id.slot == RequestID.dnsSlot {
                 dns?.respond(id, nil)
@@ -286,34 +359,49 @@ extension Host: EventLoop.Core {
         case .relay(let id, let request):
             externalTasks.start(request, as: id) { [unowned self] in report(.relay(id, $0)) }
         case .fetch(let agent, let request):
-            externalTasks.start(request, for: agent) { [unowned self] in report(.fetched(agent: agent, request, $0)) }
+            externalTasks.start(request, for: agent) { [unowned self] in
+                report(.fetched(agent: agent, request, $0))
+            }
         case .meet(let number, _, let address, let purpose):
             sharing?.meet(address, for: purpose) { [weak self, weak world] reason in
                 // A client that asked in an earlier world has asked again in this one.
                 guard let self, self.world === world else { return }
                 report(.reported(number, reason))
             }
-        case .answerDNS(let id, let bytes): dns?.respond(id, bytes)
+        case .answerDNS(let id, let bytes):
+            dns?.respond(id, bytes)
         case .askResolver(let call):
             externalTasks.start(call) { [unowned self] in report(.resolverAnswer(call.number, $0)) }
-        case .acceptConnections(let number) where number >= Instance.first: listen(toInstance: number)
-        case .refuseConnections(let agent): refuseConnections(to: agent, because: .process)
-        case .acceptConnections(let agent): acceptConnections(to: agent, despite: .process)
-        case .wipe(let agent): wipe(agent)
-        case .adjustConnections(let number): if !isReplay { adjustConnections(to: number) }
-        case .closePort(let agent): refuseConnections(to: agent, because: .wire)
-        case .openPort(let agent): acceptConnections(to: agent, despite: .wire)
+        case .acceptConnections(let number) where number >= Instance.first:
+            listen(toInstance: number)
+        case .refuseConnections(let agent):
+            refuseConnections(to: agent, because: .process)
+        case .acceptConnections(let agent):
+            acceptConnections(to: agent, despite: .process)
+        case .wipe(let agent):
+            wipe(agent)
+        case .adjustConnections(let number):
+            if !isReplay {
+                adjustConnections(to: number)
+            }
+        case .closePort(let agent):
+            refuseConnections(to: agent, because: .wire)
+        case .openPort(let agent):
+            acceptConnections(to: agent, despite: .wire)
         case .reload(let number, let agent):
             let failure = onReload.map { $0(agent) } ?? reload(agent)
             world.report(.reported(number, failure))
-        case .stop(let agent, let status): stop(agent, status)
+        case .stop(let agent, let status):
+            stop(agent, status)
         }
     }
 
     /// Ends the process of an agent that has left. If it is the only agent, our own process ends. Otherwise, the
     /// agent's listeners close once its answers have been sent.
     private func stop(_ agent: Int, _ status: Int32) {
-        if plan.agents.count == 1, let onStop { return onStop(status) }
+        if plan.agents.count == 1, let onStop {
+            return onStop(status)
+        }
         loop.later { [weak self] in self?.refuseConnections(to: agent, because: .process) }
     }
 }

@@ -16,28 +16,39 @@ final class MetricsSender: EventLoop.Participant {
         let known = host.ownAgent(agent)
         let telemetry = known.configuration.telemetry
         naming = MetricsLine.Naming(
-            prefix: telemetry.metricsPrefix, hostname: telemetry.disableHostname ? "" : known.hostName,
-            tags: telemetry.dogstatsdTags)
+            prefix: telemetry.metricsPrefix,
+            hostname: telemetry.disableHostname ? "" : known.hostName,
+            tags: telemetry.dogstatsdTags
+        )
+
         let resolver = Resolver(loop: host.loop)
         func add(_ address: String, _ kind: Sockets.Kind, _ format: MetricsOutlet.Format) {
-            if address.isEmpty { return }
+            if address.isEmpty {
+                return
+            }
             outlets.append(MetricsOutlet(address, kind, format, loop: host.loop, resolver: resolver))
         }
+
         add(telemetry.statsiteAddress, .stream, .statsd)
         add(telemetry.statsdAddress, .datagram, .statsd)
         add(telemetry.dogstatsdAddress, .datagram, .dogstatsd)
         sendGauges()
     }
 
-    func flush() { send(host.ownAgent(agent).metrics.takeEvents()) }
+    func flush() {
+        send(host.ownAgent(agent).metrics.takeEvents())
+    }
 
     private func sendGauges() {
-        if !host.ownAgents.isEmpty { send(host.world.cluster.gaugeEvents(of: host.ownAgent(agent))) }
+        if !host.ownAgents.isEmpty {
+            send(host.world.cluster.gaugeEvents(of: host.ownAgent(agent)))
+        }
         host.loop.schedule(after: Self.gaugeInterval) { [weak self] in self?.sendGauges() }
     }
 
     private func send(_ events: [MetricsEvent]) {
         guard !events.isEmpty else { return }
+
         for outlet in outlets {
             let lines = events.map {
                 outlet.format == .statsd ? MetricsLine.statsd($0, naming) : MetricsLine.dogstatsd($0, naming)
@@ -49,7 +60,10 @@ final class MetricsSender: EventLoop.Participant {
 
 /// The connection to one collector, and the metrics that wait for it.
 final class MetricsOutlet {
-    enum Format { case statsd, dogstatsd }
+    enum Format {
+        case statsd, dogstatsd
+    }
+
     let format: Format
     private let address: String
     private let kind: Sockets.Kind
@@ -66,7 +80,10 @@ final class MetricsOutlet {
     private static let retryPause = Duration.seconds(5)
 
     init(_ address: String, _ kind: Sockets.Kind, _ format: Format, loop: EventLoop, resolver: Resolver) {
-        (self.address, self.kind, self.format, self.loop) = (address, kind, format, loop)
+        self.address = address
+        self.kind = kind
+        self.format = format
+        self.loop = loop
         dialer = Dialer(loop: loop, resolver: resolver)
     }
 
@@ -79,20 +96,34 @@ final class MetricsOutlet {
         var size = waiting.reduce(stream?.unsent ?? 0) { $0 + $1.count }
         for bytes in lines.map({ Array($0.utf8) }) {
             size += bytes.count
-            if size > Self.maxWaiting { break }
+            if size > Self.maxWaiting {
+                break
+            }
+
             if let last = waiting.last, last.count + bytes.count <= Self.packetSize {
                 waiting[waiting.count - 1] += bytes
             } else {
                 waiting.append(bytes)
             }
         }
-        if stream == nil { dial() } else { flush() }
+
+        if stream == nil {
+            dial()
+        } else {
+            flush()
+        }
     }
 
-    private func flush() { for packet in waiting.takeAll() { stream?.send(packet) } }
+    private func flush() {
+        for packet in waiting.takeAll() {
+            stream?.send(packet)
+        }
+    }
 
     private func dial() {
-        if loop.now < retryAt { return }
+        if loop.now < retryAt {
+            return
+        }
         retryAt = loop.clock.now + Self.retryPause
         dialer.cancel()
         dialer.dial(kind, address, { [weak self] in self?.connected($0) }, failed: { _ in })
@@ -101,10 +132,15 @@ final class MetricsOutlet {
     private func connected(_ descriptor: Int32) {
         stream = SocketStream(descriptor, kind, loop: loop) { [weak self] event in
             switch event {
-            case .ready, .received: break
-            case .ended, .failed: if self?.kind == .stream { self?.stream.take()?.close() }
+            case .ready, .received:
+                break
+            case .ended, .failed:
+                if self?.kind == .stream {
+                    self?.stream.take()?.close()
+                }
             }
         }
+
         stream?.start()
         flush()
     }
@@ -126,7 +162,10 @@ enum MetricsLine {
     /// Returns a line like `consul.kvs.apply:1.5|ms`. The values of labels are at the end of the name.
     static func statsd(_ event: MetricsEvent, _ naming: Naming) -> String {
         var parts = [naming.prefix]
-        if event.key.metric.kind == .gauge && !naming.hostname.isEmpty { parts.append(naming.hostname) }
+        if event.key.metric.kind == .gauge && !naming.hostname.isEmpty {
+            parts.append(naming.hostname)
+        }
+
         parts.append(event.name)
         parts += event.key.labelValues
         return "\(flat(parts.joined(separator: "."))):\(fixed(event.value))|\(letter(event.key.metric.kind))\n"
@@ -140,6 +179,7 @@ enum MetricsLine {
         case .gauge: value = GoFloat.format(event.value)
         case .summary: value = fixed(event.value)
         }
+
         let tags = naming.tags + event.key.labels.map { "\($0):\($1)" }
         let name = flat("\(naming.prefix).\(event.name)")
         let end = tags.isEmpty ? "" : "|#" + tags.joined(separator: ",")
@@ -154,14 +194,18 @@ enum MetricsLine {
         }
     }
 
-    static func flat(_ name: String) -> String { String(name.map { $0 == ":" || $0 == " " || $0 == "\n" ? "_" : $0 }) }
+    static func flat(_ name: String) -> String {
+        String(name.map { $0 == ":" || $0 == " " || $0 == "\n" ? "_" : $0 })
+    }
 
     /// Formats a number with six decimal places, like Go's `%f`, or with fewer.
     static func fixed(_ value: Double, digits: Int = 6) -> String {
         guard value.isFinite else { return value.isNaN ? "NaN" : value < 0 ? "-Inf" : "+Inf" }
+
         let scale = (0..<digits).reduce(Int64(1)) { product, _ in product * 10 }
         let rounded = (value.magnitude * Double(scale)).rounded(.toNearestOrEven)
         guard rounded < 9e18 else { return GoFloat.format(value) }
+
         let scaled = Int64(rounded)
         let sign = value < 0 && scaled > 0 ? "-" : ""
         return "\(sign)\(scaled / scale)." + Timestamp.padded(Int(scaled % scale), digits)
@@ -181,6 +225,7 @@ extension MetricsSummary {
                 return "[\(time)][\(kind)] '\(flat)': \(value)"
             }
         }
+
         let gauges = gauges.flatMap { lines("G", $0.key, MetricsLine.fixed($0.value, digits: 3)) }
         let series = series.flatMap { key, values in
             lines(key.metric.kind == .counter ? "C" : "S", key, values.text(since: processStart))
@@ -197,6 +242,7 @@ extension MetricsAggregate {
             standardDeviation == 0
             ? [("Sum", sum)]
             : [("Min", least), ("Mean", mean), ("Max", most), ("Stddev", standardDeviation), ("Sum", sum)]
+
         parts += numbers.map { "\($0): \(MetricsLine.fixed($1, digits: 3))" }
         let monotonic = MetricsLine.fixed(Double((updated - processStart).nanoseconds) / 1e9, digits: 9)
         parts.append("LastUpdated: \(Timestamp.goString(nanoseconds: updated.nanoseconds)) m=+\(monotonic)")

@@ -35,16 +35,28 @@ final class ProcessLog: EventLoop.Participant {
         json = settings.json
         syslog = configuration.agent.enableSyslog ? try Syslog(facility: configuration.agent.syslogFacility) : nil
         guard !settings.file.isEmpty else { return }
+
         let age = settings.rotateDuration == .zero ? Self.standardAge : settings.rotateDuration
-        let limits = RotatingFile.Limits(bytes: settings.rotateBytes, age: age, files: settings.rotateMaxFiles)
+        let limits = RotatingFile.Limits(
+            bytes: settings.rotateBytes,
+            age: age,
+            files: settings.rotateMaxFiles
+        )
+
         let clock = host.loop.clock
-        do throws(IOError) { file = try RotatingFile(settings.file, limits) { clock.now } } catch {
+        do throws(IOError) {
+            file = try RotatingFile(settings.file, limits) { clock.now }
+        } catch {
             throw IOError("Failed to setup logging: \(error.message)")
         }
     }
 
     /// Leaves out everything that was logged until now.
-    func forget() { for place in written.indices { written[place].count = written[place].agent.log.count } }
+    func forget() {
+        for place in written.indices {
+            written[place].count = written[place].agent.log.count
+        }
+    }
 
     func flush() {
         var lines: [(time: Instant, bytes: [UInt8])] = []
@@ -52,13 +64,24 @@ final class ProcessLog: EventLoop.Participant {
         for (place, last) in written.enumerated() where last.number < agents.count {
             write(agents[agents.startIndex + last.number], place, to: &lines)
         }
+
         guard !lines.isEmpty else { return }
-        if host.ownAgents.count > 1 { lines.sort { $0.time < $1.time } }
-        if writesToOutput { print(lines.flatMap(\.bytes)) }
-        if let file, (try? file.write(lines.map(\.bytes))) == nil { self.file = nil }
+
+        if host.ownAgents.count > 1 {
+            lines.sort { $0.time < $1.time }
+        }
+        if writesToOutput {
+            print(lines.flatMap(\.bytes))
+        }
+        if let file, (try? file.write(lines.map(\.bytes))) == nil {
+            self.file = nil
+        }
+
         if let syslog {
             let time = host.loop.clock.now
-            for (_, line) in lines { syslog.write(String(decoding: line.dropLast(), as: UTF8.self), at: time) }
+            for (_, line) in lines {
+                syslog.write(String(decoding: line.dropLast(), as: UTF8.self), at: time)
+            }
         }
     }
 
@@ -70,8 +93,16 @@ final class ProcessLog: EventLoop.Participant {
         for start in stride(from: 0, to: bytes.count, by: pieceSize) {
             var output = pollfd(fd: STDOUT_FILENO, events: Int16(POLLOUT), revents: 0)
             isFull = poll(&output, 1, isFull ? 0 : Self.patience) == 0
-            if isFull { return }
-            _ = try? Files.write(STDOUT_FILENO, Array(bytes[start..<min(start + pieceSize, bytes.count)]), "stdout")
+
+            if isFull {
+                return
+            }
+
+            _ = try? Files.write(
+                STDOUT_FILENO,
+                Array(bytes[start..<min(start + pieceSize, bytes.count)]),
+                "stdout"
+            )
         }
     }
 
@@ -80,27 +111,38 @@ final class ProcessLog: EventLoop.Participant {
         // A new process begins a new log. A checkpoint gives the agent another object, but keeps its log.
         let isResumed = last.agent.startedAt == agent.startedAt && last.count <= agent.log.count
         let isSame = last.agent === agent ? last.process == agent.incarnation : isResumed
-        if isSame && last.count == agent.log.count { return }
+        if isSame && last.count == agent.log.count {
+            return
+        }
+
         var entries = agent.log.entries(from: isSame ? last.count : 0)[...]
         if last.agent !== agent, !isSame, host.sharing?.core.mark != nil {
             // The agent has moved to the world of other processes, and started there. This process has not.
             let start = entries.firstIndex { $0.line.message == "Consul agent running!" }
             entries = entries.dropFirst(start.map { $0 + 1 } ?? 0)
         }
+
         written[place] = (last.number, agent, agent.incarnation, agent.log.count)
         let name = host.plan.agents.count > 1 ? host.plan.agents[last.number].name : ""
         let level = agent.configuration.log.level ?? .info
         for logged in entries where logged.level >= level {
             // A new cluster has lived its first seconds in the past, but no log begins before its process.
             let entry = AgentLog.Entry(
-                time: max(logged.time, host.world.readyAt), level: logged.level, line: logged.line)
+                time: max(logged.time, host.world.readyAt),
+                level: logged.level,
+                line: logged.line
+            )
+
             var line: [UInt8]
             if json {
                 line = entry.json
-                if !name.isEmpty { line.replaceSubrange(0..<1, with: Array(#"{"@agent":"\#(name)","#.utf8)) }
+                if !name.isEmpty {
+                    line.replaceSubrange(0..<1, with: Array(#"{"@agent":"\#(name)","#.utf8))
+                }
             } else {
                 line = (name.isEmpty ? [] : Array("[\(name)] ".utf8)) + entry.bytes
             }
+
             line.append(UInt8(ascii: "\n"))
             lines.append((logged.time, line))
         }

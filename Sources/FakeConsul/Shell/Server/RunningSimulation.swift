@@ -29,7 +29,8 @@ package struct RunningSimulation {
     /// Asks the simulation at an address for its agents.
     package init(at address: String) {
         let answer = try? Self.ask(address, "/sim/v1/cluster")
-        let cluster = answer.flatMap { JSONValue.reading($0.body) }, agents = cluster?.list("agents") ?? []
+        let cluster = answer.flatMap { JSONValue.reading($0.body) }
+        let agents = cluster?.list("agents") ?? []
         let groups = cluster?.list("groups") ?? []
         self.address = address
         self.agents = (agents.map { $0.text("name") } + groups.map { $0.text("agents") }).map(Self.escaped)
@@ -37,7 +38,9 @@ package struct RunningSimulation {
     }
 
     /// Escapes control characters, because a terminal would obey them.
-    private static func escaped(_ text: String) -> String { String(GoQuote.quote(text).dropFirst().dropLast()) }
+    private static func escaped(_ text: String) -> String {
+        String(GoQuote.quote(text).dropFirst().dropLast())
+    }
 
     /// Sends no token, because any program can listen at these ports.
     private static func ask(_ address: String, _ target: String) throws(IOError) -> HTTPAnswer {
@@ -48,7 +51,11 @@ package struct RunningSimulation {
 /// Log lines of commands, in the format of an agent's log.
 package enum CommandLog {
     /// Returns a warning of a part of the program, with the present time.
-    package static func warning(_ part: String, _ message: String, _ values: KeyValuePairs<String, String>) -> String {
+    package static func warning(
+        _ part: String,
+        _ message: String,
+        _ values: KeyValuePairs<String, String>
+    ) -> String {
         let line = AgentLog.Line(part, message, values)
         return AgentLog.Entry(time: WallClock().now, level: .warn, line: line).text
     }

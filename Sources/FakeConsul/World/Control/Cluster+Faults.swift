@@ -8,12 +8,22 @@ extension Cluster {
         return Roster(
             members: agents.map { agent in
                 Roster.Member(
-                    name: agent.name, datacenter: agent.identity.datacenter, isServer: agent.identity.isServer,
-                    isLeader: leaders.contains(agent.number), isRunning: links[agent.machine] != .dead)
+                    name: agent.name,
+                    datacenter: agent.identity.datacenter,
+                    isServer: agent.identity.isServer,
+                    isLeader: leaders.contains(agent.number),
+                    isRunning: links[agent.machine] != .dead
+                )
             },
             programs: instances.all.filter(\.exists).map {
-                Roster.Program(number: $0.number, name: $0.name, service: $0.settings.service, agent: $0.agent)
-            })
+                Roster.Program(
+                    number: $0.number,
+                    name: $0.name,
+                    service: $0.settings.service,
+                    agent: $0.agent
+                )
+            }
+        )
     }
 
     /// Returns the leader of a datacenter. If several servers think that they lead, the latest term decides.
@@ -32,58 +42,93 @@ extension Cluster {
         guard faults.active.count < FaultTable.maxActiveFaults else {
             throw FaultRefusal("there are already \(FaultTable.maxActiveFaults) faults: undo some first")
         }
+
         var aim = Aim(at: roster, random: random.faults)
         let target = try injection.fault.target(&aim)
         try checkProcesses(of: target.agents, for: injection.fault)
-        if case .transferLeadership = injection.fault { try transferLeadership(to: target.agents) }
+
+        if case .transferLeadership = injection.fault {
+            try transferLeadership(to: target.agents)
+        }
+
         if case .scale(let service, let count) = injection.fault,
             instances.all.count + count - instances.of(service).count > InstanceSettings.mostInstances
         {
             throw FaultRefusal("count: there can be at most \(InstanceSettings.mostInstances) instances")
         }
+
         if case .scale = injection.fault, requests.meetsProcesses, agents.count > 1 {
             throw FaultRefusal(
-                "scale: instances cannot live in several processes: start one with more agents, such as -sim-clients 2")
+                "scale: instances cannot live in several processes: start one with more agents, such as -sim-clients 2"
+            )
         }
-        if case .upgrade(_, let release, _, _) = injection.fault { try checkUpgrade(of: target.agents, to: release) }
+
+        if case .upgrade(_, let release, _, _) = injection.fault {
+            try checkUpgrade(of: target.agents, to: release)
+        }
+
         random.faults = aim.stream
         let fault = ActiveFault(
-            id: faults.takeID(), injection: injection, since: now, until: injection.lifetime.map { now + $0 },
-            agents: target.agents, links: target.links)
+            id: faults.takeID(),
+            injection: injection,
+            since: now,
+            until: injection.lifetime.map { now + $0 },
+            agents: target.agents,
+            links: target.links
+        )
+
         note(.fault(fault, isOver: false))
         var state = self.state(of: fault)
         apply(fault)
-        (state.waitsFor, state.notes) = (faults[fault.id]?.waitsFor, faults[fault.id]?.notes ?? [])
+        state.waitsFor = faults[fault.id]?.waitsFor
+        state.notes = faults[fault.id]?.notes ?? []
         return state
     }
 
     /// Undoes a fault. Returns nil if it is not active.
-    @discardableResult func undo(_ id: FaultID) -> FaultState? {
+    @discardableResult
+    func undo(_ id: FaultID) -> FaultState? {
         guard let fault = faults[id] else { return nil }
+
         let before = conditions(of: fault.agents)
         faults.remove(id)
         retire(fault)
         applyFaults(fault.agents, before: before)
-        if case .restart = fault.fault { endDowntime(of: fault) }
+
+        if case .restart = fault.fault {
+            endDowntime(of: fault)
+        }
+
         return state(of: fault)
     }
 
     /// Undoes all faults, the newest first.
     ///
     /// - Returns: the faults that were active, in the order of injection.
-    @discardableResult func healAll() -> [FaultState] {
+    @discardableResult
+    func healAll() -> [FaultState] {
         let held = faults.active
-        for fault in held.reversed() { undo(fault.id) }
+        for fault in held.reversed() {
+            undo(fault.id)
+        }
         return held.map(state)
     }
 
     func state(of fault: ActiveFault) -> FaultState {
         var state = FaultState(
-            id: fault.id, fault: fault.fault, since: fault.since, until: fault.until, agents: fault.agents.map(name),
-            waitsFor: fault.waitsFor, notes: fault.notes)
+            id: fault.id,
+            fault: fault.fault,
+            since: fault.since,
+            until: fault.until,
+            agents: fault.agents.map(name),
+            waitsFor: fault.waitsFor,
+            notes: fault.notes
+        )
+
         if case .deploy = fault.fault, faults[fault.id] != nil {
             state.waitsFor = fault.agents.lazy.compactMap { [self] in instances[$0]?.obstacle }.first
         }
+
         return state
     }
 
@@ -93,12 +138,22 @@ extension Cluster {
         switch fault.fault {
         case .restart(_, let wipingData, let atNewAddress, let graceful, let down):
             let restart = PendingRestart(
-                fault: fault.id, downtime: down ?? PendingRestart.defaultDowntime, wipesData: wipingData,
-                hasNewAddress: atNewAddress)
-            if !fault.fault.isMomentary { faults.insert(fault) }
+                fault: fault.id,
+                downtime: down ?? PendingRestart.defaultDowntime,
+                wipesData: wipingData,
+                hasNewAddress: atNewAddress
+            )
+
+            if !fault.fault.isMomentary {
+                faults.insert(fault)
+            }
+
             for number in fault.agents {
                 // systemd sends SIGCONT after SIGTERM.
-                if graceful, links[MachineID(number)] == .frozen { release(number, from: \.freezes) }
+                if graceful, links[MachineID(number)] == .frozen {
+                    release(number, from: \.freezes)
+                }
+
                 endFaults(thatStop: number)
                 if fault.fault.isMomentary {
                     kill(number)
@@ -107,27 +162,53 @@ extension Cluster {
                     beginRestart(of: number, restart, graceful: graceful)
                 }
             }
-        case .resume: for number in fault.agents { release(number, from: \.freezes) }
-        case .transferLeadership: break
+        case .resume:
+            for number in fault.agents {
+                release(number, from: \.freezes)
+            }
+        case .transferLeadership:
+            break
         case .recover:
-            for number in fault.agents { endFaults(thatStop: number) }
+            for number in fault.agents {
+                endFaults(thatStop: number)
+            }
             recover(fault.agents.map { agents[$0] })
-        case .scale(let service, let count): scale(service, to: count)
+        case .scale(let service, let count):
+            scale(service, to: count)
         default:
             precondition(!fault.fault.isMomentary, "nothing carries out \(fault.fault.kind)")
             let before = conditions(of: fault.agents)
+
             // A crash replaces a pause.
-            if fault.fault.endsProcesses { for number in fault.agents { release(number, from: \.freezes) } }
+            if fault.fault.endsProcesses {
+                for number in fault.agents {
+                    release(number, from: \.freezes)
+                }
+            }
+
             // It also replaces a restart that is under way.
-            if fault.fault.endsProcesses { for number in fault.agents { cancelRestart(of: number) } }
+            if fault.fault.endsProcesses {
+                for number in fault.agents {
+                    cancelRestart(of: number)
+                }
+            }
+
             // A new deployment ends older ones of the same instances.
             if case .deploy = fault.fault {
                 for older in faults.active where older.fault.kind == fault.fault.kind {
-                    if older.agents.contains(where: fault.agents.contains) { undo(older.id) }
+                    if older.agents.contains(where: fault.agents.contains) {
+                        undo(older.id)
+                    }
                 }
             }
+
             var fault = fault
-            fault.expiry = fault.until.map { machines.schedule(at: $0) { [unowned self] in undo(fault.id) } }
+            fault.expiry = fault.until.map {
+                machines.schedule(at: $0) { [unowned self] in
+                    undo(fault.id)
+                }
+            }
+
             faults.insert(fault)
             if let changed = fault.links {
                 if case .onLinks(let change) = fault.fault.effect {
@@ -137,10 +218,12 @@ extension Cluster {
                 }
                 topologyChanged()
             }
+
             applyFaults(fault.agents, before: before)
             if case .upgrade(_, let release, let waits, let down) = fault.fault {
                 RollingUpgrade(fault, to: release, waits: waits, down: down, in: self).begin()
             }
+
             if case .deploy(_, let plan) = fault.fault {
                 deploy(fault.agents, as: plan) { [unowned self] in
                     faults[fault.id] != nil
@@ -162,18 +245,37 @@ extension Cluster {
     /// Removes an agent from faults that stop its process.
     private func release(_ number: Int, from matches: (Fault) -> Bool, restarting: Bool = true) {
         let before = conditions(of: [number])
-        for fault in faults.release(number, from: matches) { retire(fault) }
-        if restarting { return applyFaults([number], before: before) }
+        for fault in faults.release(number, from: matches) {
+            retire(fault)
+        }
+
+        if restarting {
+            return applyFaults([number], before: before)
+        }
+
         let state = faults.state(of: number)
-        if let instance = instances[number] { instance.faults = state } else { agents[number].faults = state }
+        if let instance = instances[number] {
+            instance.faults = state
+        } else {
+            agents[number].faults = state
+        }
     }
 
     /// Ends a fault's timer and its effect on links.
     private func retire(_ fault: ActiveFault) {
-        if let expiry = fault.expiry { machines.cancel(expiry) }
+        if let expiry = fault.expiry {
+            machines.cancel(expiry)
+        }
+
         note(.fault(fault, isOver: true))
         guard let changed = fault.links else { return }
-        if case .onLinks = fault.fault.effect { links.undoChange(fault.id.number) } else { links.heal(changed) }
+
+        if case .onLinks = fault.fault.effect {
+            links.undoChange(fault.id.number)
+        } else {
+            links.heal(changed)
+        }
+
         topologyChanged()
     }
 
@@ -195,13 +297,22 @@ extension Cluster {
     private func applyFaults(_ instance: Instance, before: AgentFaults) {
         let state = faults.state(of: instance.number)
         instance.faults = state
+
         if before.isDown, !state.isDown {
             start(instance)
         } else if state.isDown, !before.isDown {
-            if state.hasLeft { deregister(instance) }
+            if state.hasLeft {
+                deregister(instance)
+            }
             crash(instance)
         }
-        if state.isFrozen { freeze(instance) } else { thaw(instance) }
+
+        if state.isFrozen {
+            freeze(instance)
+        } else {
+            thaw(instance)
+        }
+
         effects.append(.adjustConnections(instance: instance.number))
     }
 
@@ -209,6 +320,7 @@ extension Cluster {
         let state = faults.state(of: agent.number)
         agent.faults = state
         equip(agent)
+
         if before.isDown, !state.isDown {
             if links[agent.machine] != .dead, agent.hasBegunLeave {
                 // A leave cannot be stopped.
@@ -221,12 +333,29 @@ extension Cluster {
             crash(agent)
         } else if state.hasLeft, !before.hasLeft {
             // If the only agent left, the whole simulation would end.
-            if agents.count == 1 { terminate(agent) } else if !agent.hasBegunLeave { leave(agent) }
+            if agents.count == 1 {
+                terminate(agent)
+            } else if !agent.hasBegunLeave {
+                leave(agent)
+            }
         }
-        if !state.isDown, state.isFrozen != before.isFrozen { if state.isFrozen { freeze(agent) } else { thaw(agent) } }
-        if before.gray == .stall(nil) { resumeStalledStreams(at: agent) }
+
+        if !state.isDown, state.isFrozen != before.isFrozen {
+            if state.isFrozen {
+                freeze(agent)
+            } else {
+                thaw(agent)
+            }
+        }
+
+        if before.gray == .stall(nil) {
+            resumeStalledStreams(at: agent)
+        }
+
         releaseBacklog(of: agent)
-        if state.diskLatency == .zero { finishWrite(of: agent) }
+        if state.diskLatency == .zero {
+            finishWrite(of: agent)
+        }
     }
 
     /// Makes servers start an election.
@@ -236,21 +365,30 @@ extension Cluster {
         var aim = Aim(at: roster, random: random.faults)
         let candidates = try aim.agents(selector).map { agents[$0] }
         for agent in candidates {
-            guard let raft = agent.server?.raft else { throw FaultRefusal("candidate: \(agent.name) is not a server") }
+            guard let raft = agent.server?.raft else {
+                throw FaultRefusal("candidate: \(agent.name) is not a server")
+            }
             guard links[agent.machine] == .running else {
                 throw FaultRefusal("candidate: \(agent.name) is not running")
             }
-            guard raft.role != .leader else { throw FaultRefusal("candidate: \(agent.name) is already the leader") }
+            guard raft.role != .leader else {
+                throw FaultRefusal("candidate: \(agent.name) is already the leader")
+            }
             guard raft.membership.latest.hasVote(raft.id) else {
                 throw FaultRefusal("candidate: \(agent.name) has no vote, so it cannot lead")
             }
+
             let peers = candidates.filter { $0.identity.datacenter == agent.identity.datacenter }
             guard peers.count == 1 else {
                 throw FaultRefusal("candidate: must name one server, not \(peers.map(\.name).joined(separator: ", "))")
             }
         }
+
         random.faults = aim.stream
-        for agent in candidates { tell(agent) { $0.becomeCandidate(byTransfer: true) } }
+        for agent in candidates {
+            tell(agent) { $0.becomeCandidate(byTransfer: true) }
+        }
+
         return candidates.map(\.name)
     }
 
@@ -261,6 +399,7 @@ extension Cluster {
             let names = numbers.map(name).joined(separator: ", ")
             throw FaultRefusal("nothing to resume: \(names) \(numbers.count == 1 ? "is" : "are") not paused")
         }
+
         let isDead = { [unowned self] in links[MachineID($0)] == .dead && instances[$0]?.start == nil }
         let allAreDead = numbers.allSatisfy(isDead)
         for number in numbers {
@@ -275,7 +414,8 @@ extension Cluster {
                 throw FaultRefusal("\(name(of: number)) cannot be recovered: it has no Raft data")
             case .leave where links[MachineID(number)] == .frozen:
                 throw FaultRefusal("\(name(of: number)) cannot leave: it is paused")
-            default: break
+            default:
+                break
             }
         }
     }
@@ -283,11 +423,14 @@ extension Cluster {
     private func checkUpgrade(of numbers: [Int], to release: ConsulRelease) throws(FaultRefusal) {
         guard let first = numbers.first(where: { agents[$0].identity.release != release }) else {
             throw FaultRefusal(
-                "to: \(roster.names(of: numbers)) \(numbers.count == 1 ? "has" : "have") \(release) already")
+                "to: \(roster.names(of: numbers)) \(numbers.count == 1 ? "has" : "have") \(release) already"
+            )
         }
+
         if let refusal = agents[first].configuration.refusal(by: release) {
             throw FaultRefusal("to: Consul \(release) would not start: \(refusal)")
         }
+
         let chosen = Set(numbers)
         if let other = faults.active.first(where: { $0.fault.kind == "upgrade" && !chosen.isDisjoint(with: $0.agents) })
         {
@@ -301,20 +444,29 @@ extension Cluster {
         var orders: [(leader: Agent, target: Agent?)] = []
         for datacenter in roster.datacenters {
             guard let leader = leader(of: datacenter) else { continue }
+
             let target = targets.first { $0.identity.datacenter == datacenter }
-            if !targets.isEmpty && target == nil { continue }
+            if !targets.isEmpty && target == nil {
+                continue
+            }
+
             guard let raft = leader.server?.raft, raft.transfer == nil else {
                 throw FaultRefusal("\(leader.name) is already transferring its leadership")
             }
             guard raft.followers.contains(where: \.hasVote) else {
                 throw FaultRefusal("\(leader.name) cannot transfer its leadership: no other server has a vote")
             }
+
             if let target, !raft.membership.latest.hasVote(target.server?.id ?? raft.id) {
                 throw FaultRefusal("to: \(target.name) has no vote, so it cannot lead")
             }
+
             orders.append((leader, target))
         }
-        for order in orders { transferLeadership(from: order.leader, to: order.target?.server?.id) { _ in } }
+
+        for order in orders {
+            transferLeadership(from: order.leader, to: order.target?.server?.id) { _ in }
+        }
     }
 }
 

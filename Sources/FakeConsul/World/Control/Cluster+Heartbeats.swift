@@ -4,7 +4,10 @@
 extension Cluster {
     /// Refuses dead clients that nobody knows: the others would keep their sessions, and the test would prove nothing.
     func check(_ wanted: Heartbeats) throws(FaultRefusal) {
-        if wanted.dead.isSubset(of: heartbeats.dead) { return }
+        if wanted.dead.isSubset(of: heartbeats.dead) {
+            return
+        }
+
         let sessions = serverAgents.flatMap { $0.server?.store.sessions.all ?? [] }
         let checks = agents.flatMap { $0.local.runners.all.filter { $0.kind == .ttl }.map(\.run.checkID) }
         let known = heartbeats.dead.union(sessions.flatMap { [$0.id, $0.name] } + checks)
@@ -14,6 +17,7 @@ extension Cluster {
             let hint = NearestWord.hint(for: stranger, among: names) ?? all
             throw FaultRefusal("dead: no session and no TTL check is called \(GoQuote.quote(stranger))\(hint)")
         }
+
         heartbeats.dead = wanted.dead.union(heartbeats.dead)
     }
 
@@ -21,16 +25,21 @@ extension Cluster {
     func startHeartbeats(_ wanted: Heartbeats) {
         guard wanted.clients != .lapse else { return }
         heartbeats.clients = sessionHearts(wanted) + checkHearts(wanted)
-        for index in heartbeats.clients.indices { heartbeat(index) }
+        for index in heartbeats.clients.indices {
+            heartbeat(index)
+        }
         settle()
     }
 
     /// Renews everything once more, so that every client has its full TTL left.
     func stopHeartbeats() {
         for heart in heartbeats.clients.takeAll() {
-            if let event = heart.next { machines.cancel(event) }
+            if let event = heart.next {
+                machines.cancel(event)
+            }
             beat(heart)
         }
+
         settle()
     }
 
@@ -43,11 +52,15 @@ extension Cluster {
     private func beat(_ heart: HeartbeatClient) {
         // A client whose agent does not answer cannot renew.
         guard links[heart.agent.machine] == .running else { return }
+
         switch heart.target {
-        case .check(let id): withLocal(of: heart.agent) { $0.renew(check: id, at: now) }
+        case .check(let id):
+            withLocal(of: heart.agent) { $0.renew(check: id, at: now) }
         case .session(let id):
             write(from: heart.agent, as: "", "heartbeat") { view in
-                if let session = view.store.sessions[id] { view.renewedSessions.append(session) }
+                if let session = view.store.sessions[id] {
+                    view.renewedSessions.append(session)
+                }
                 return .reply(.empty)
             } completed: { _ in
             }
@@ -60,13 +73,25 @@ extension Cluster {
             (leader(of: datacenter)?.server?.store.sessions.all ?? []).map { (datacenter, $0) }
         }
         return sessions.compactMap { datacenter, session in
-            guard let ttl = session.ttlDuration, ttl > .zero, !wanted.dead.contains(session.id),
+            guard let ttl = session.ttlDuration,
+                ttl > .zero,
+                !wanted.dead.contains(session.id),
                 !wanted.dead.contains(session.name)
-            else { return nil }
-            if let agent = heartbeats.agent(renewing: session.id) {
-                return HeartbeatClient(target: .session(session.id), agent: agents[agent], interval: ttl / 2)
+            else {
+                return nil
             }
-            let local = agents.first { $0.identity.datacenter == datacenter && $0.identity.nodeName == session.node }
+
+            if let agent = heartbeats.agent(renewing: session.id) {
+                return HeartbeatClient(
+                    target: .session(session.id),
+                    agent: agents[agent],
+                    interval: ttl / 2
+                )
+            }
+
+            let local = agents.first {
+                $0.identity.datacenter == datacenter && $0.identity.nodeName == session.node
+            }
             guard wanted.clients == .all, let agent = local ?? leader(of: datacenter) else { return nil }
             return HeartbeatClient(target: .session(session.id), agent: agent, interval: ttl / 2)
         }
@@ -76,9 +101,14 @@ extension Cluster {
         agents.flatMap { agent in
             agent.local.runners.all.compactMap { runner in
                 let id = runner.run.checkID
-                guard runner.kind == .ttl, runner.type.ttl > .zero, !wanted.dead.contains(id),
+                guard runner.kind == .ttl,
+                    runner.type.ttl > .zero,
+                    !wanted.dead.contains(id),
                     runner.hasClient || wanted.clients == .all
-                else { return nil }
+                else {
+                    return nil
+                }
+
                 return HeartbeatClient(target: .check(id), agent: agent, interval: runner.type.ttl / 2)
             }
         }

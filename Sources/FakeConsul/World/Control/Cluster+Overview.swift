@@ -12,7 +12,11 @@ struct AgentGroup: Hashable, JSONConvertible, JSONWritable {
 
     var document: JSONValue {
         .object(merging: [
-            "agents": agents, "count": count, "datacenter": datacenter, "process": process.rawValue, "http": http,
+            "agents": agents,
+            "count": count,
+            "datacenter": datacenter,
+            "process": process.rawValue,
+            "http": http,
         ])
     }
 }
@@ -34,13 +38,18 @@ extension Cluster {
     /// fault has hit.
     var overview: ClusterState {
         guard agents.count > Self.mostListed else { return state }
+
         let hit = Set(faults.active.flatMap(\.agents))
         let clients = agents.filter { !$0.identity.isServer }
         let looks = Dictionary(grouping: clients) { agent in
             Look(
-                datacenter: agent.identity.datacenter, process: links[agent.machine], isHit: hit.contains(agent.number),
-                listens: !agent.identity.httpAddress.isEmpty)
+                datacenter: agent.identity.datacenter,
+                process: links[agent.machine],
+                isHit: hit.contains(agent.number),
+                listens: !agent.identity.httpAddress.isEmpty
+            )
         }
+
         var listed = serverAgents
         var groups: [AgentGroup] = []
         for (look, alike) in looks.sorted(by: { $0.value[0].number < $1.value[0].number }) {
@@ -49,10 +58,16 @@ extension Cluster {
             } else {
                 groups.append(
                     AgentGroup(
-                        agents: Self.names(of: alike), count: alike.count, datacenter: look.datacenter,
-                        process: look.process, http: alike[0].identity.httpAddress))
+                        agents: Self.names(of: alike),
+                        count: alike.count,
+                        datacenter: look.datacenter,
+                        process: look.process,
+                        http: alike[0].identity.httpAddress
+                    )
+                )
             }
         }
+
         var state = state(of: listed.sorted { $0.number < $1.number })
         state.groups = groups
         return state
@@ -63,7 +78,9 @@ extension Cluster {
     /// - Parameter field: the parameter that has the names, for the error about an unknown one.
     func agents(named names: [String], in field: String) throws(FaultRefusal) -> [Agent] {
         try names.map { (name) throws(FaultRefusal) in
-            if let agent = agents.first(where: { $0.name == name }) { return agent }
+            if let agent = agents.first(where: { $0.name == name }) {
+                return agent
+            }
             let near = NearestWord.hint(for: name, among: agents.map(\.name)) ?? ""
             throw FaultRefusal("\(field): there is no agent \(GoQuote.quote(name))\(near)")
         }
@@ -79,6 +96,7 @@ extension Cluster {
                 ranges.append((agent, agent))
             }
         }
+
         let names = ranges.prefix(3).map { $0 === $1 ? $0.name : "\($0.name) to \($1.name)" }
         return names.joined(separator: ", ") + (ranges.count > names.count ? " ..." : "")
     }

@@ -4,11 +4,15 @@
 extension Cluster {
     /// Stops a process, and starts it again once it has been down for the restart's downtime.
     func beginRestart(of number: Int, _ restart: PendingRestart, graceful: Bool) {
-        if graceful, let instance = instances[number] { deregister(instance) }
+        if graceful, let instance = instances[number] {
+            deregister(instance)
+        }
+
         if graceful, instances[number] == nil, links[MachineID(number)] == .running {
             restartAfterExit(agents[number], restart)
             return stopGracefully(agents[number])
         }
+
         kill(number)
         faults.restarts[number] = restart
         scheduleStart(of: number)
@@ -22,20 +26,40 @@ extension Cluster {
     }
 
     /// Ends the process of an agent or a service instance like `kill -9`.
-    func kill(_ number: Int) { if let instance = instances[number] { crash(instance) } else { crash(agents[number]) } }
+    func kill(_ number: Int) {
+        if let instance = instances[number] {
+            crash(instance)
+        } else {
+            crash(agents[number])
+        }
+    }
 
     /// Starts a new process of an agent or a service instance.
     func startAgain(_ number: Int, _ restart: PendingRestart) {
-        if let instance = instances[number] { return start(instance) }
-        if restart.hasNewAddress { agents[number].identity.move() }
+        if let instance = instances[number] {
+            return start(instance)
+        }
+        if restart.hasNewAddress {
+            agents[number].identity.move()
+        }
+
         self.restart(agents[number], wipingData: restart.wipesData)
     }
 
     /// Removes a pending restart without starting anything. Its fault ends with the last of its restarts.
     func cancelRestart(of number: Int) {
         guard let restart = faults.restarts.removeValue(forKey: number) else { return }
-        if let timer = restart.timer { machines.cancel(timer) }
-        guard let id = restart.fault, !faults.restarts.values.contains(where: { $0.fault == id }) else { return }
+
+        if let timer = restart.timer {
+            machines.cancel(timer)
+        }
+
+        guard let id = restart.fault,
+            !faults.restarts.values.contains(where: { $0.fault == id })
+        else {
+            return
+        }
+
         undo(id)
     }
 
@@ -43,23 +67,31 @@ extension Cluster {
     func endDowntime(of fault: ActiveFault) {
         for number in fault.agents {
             guard var restart = faults.restarts[number], restart.fault == fault.id else { continue }
+
             restart.fault = nil
             restart.downtime = min(restart.downtime, PendingRestart.defaultDowntime)
             faults.restarts[number] = restart
-            if restart.timer != nil { completeRestart(of: number) }
+
+            if restart.timer != nil {
+                completeRestart(of: number)
+            }
         }
     }
 
     private func scheduleStart(of number: Int) {
         guard let downtime = faults.restarts[number]?.downtime else { return }
-        let timer = machines.schedule(at: now + downtime) { [unowned self] in completeRestart(of: number) }
+        let timer = machines.schedule(at: now + downtime) { [unowned self] in
+            completeRestart(of: number)
+        }
         faults.restarts[number]?.timer = timer
     }
 
     private func completeRestart(of number: Int) {
         guard let restart = faults.restarts[number] else { return }
         // A service may have been scaled down meanwhile.
-        if instances[number]?.exists != false { startAgain(number, restart) }
+        if instances[number]?.exists != false {
+            startAgain(number, restart)
+        }
         cancelRestart(of: number)
     }
 }

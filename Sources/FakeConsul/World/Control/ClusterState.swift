@@ -23,8 +23,10 @@ public struct ClusterState: Hashable, Sendable, JSONConvertible, JSONWritable {
 
     var document: JSONValue {
         .object(
-            merging: ["now": now, "agents": agents], groups.isEmpty ? [:] : ["groups": groups],
-            ["instances": instances, "links": links, "faults": faults])
+            merging: ["now": now, "agents": agents],
+            groups.isEmpty ? [:] : ["groups": groups],
+            ["instances": instances, "links": links, "faults": faults]
+        )
     }
 }
 
@@ -57,17 +59,28 @@ public struct AgentState: Hashable, Sendable, JSONConvertible, JSONWritable {
     var document: JSONValue {
         .object(
             merging: [
-                "name": name, "node": node, "datacenter": datacenter, "role": isServer ? "server" : "client",
-                "leader": isLeader, "process": process.rawValue, "http": http,
-                "consul_version": consulVersion.description, "raft_multiplier": raftMultiplier,
-            ], raft.map { ["raft": $0] } ?? [:], ["members": members])
+                "name": name,
+                "node": node,
+                "datacenter": datacenter,
+                "role": isServer ? "server" : "client",
+                "leader": isLeader,
+                "process": process.rawValue,
+                "http": http,
+                "consul_version": consulVersion.description,
+                "raft_multiplier": raftMultiplier,
+            ],
+            raft.map { ["raft": $0] } ?? [:],
+            ["members": members]
+        )
     }
 }
 
 /// The state of a service instance.
 public struct InstanceState: Hashable, Sendable, JSONConvertible, JSONWritable {
     /// The state of an instance's process. While it starts, the kernel refuses connections.
-    public enum Process: String, Hashable, Sendable { case starting, running, frozen, dead }
+    public enum Process: String, Hashable, Sendable {
+        case starting, running, frozen, dead
+    }
 
     /// The instance's name in selectors, such as `web-2`. It is also the ID of its registration.
     public var name: String
@@ -93,8 +106,15 @@ public struct InstanceState: Hashable, Sendable, JSONConvertible, JSONWritable {
 
     var document: JSONValue {
         .object(merging: [
-            "name": name, "service": service, "address": address, "agent": agent, "process": process.rawValue,
-            "since": since, "calls": calls, "failed": failed, "note": note,
+            "name": name,
+            "service": service,
+            "address": address,
+            "agent": agent,
+            "process": process.rawValue,
+            "since": since,
+            "calls": calls,
+            "failed": failed,
+            "note": note,
         ])
     }
 }
@@ -116,8 +136,12 @@ public struct RaftState: Hashable, Sendable, JSONConvertible, JSONWritable {
 
     var document: JSONValue {
         .object(merging: [
-            "state": role.rawValue, "term": term, "leader": leader.map(JSONValue.string) ?? JSONValue.null,
-            "last_index": lastIndex, "commit_index": commitIndex, "applied_index": appliedIndex,
+            "state": role.rawValue,
+            "term": term,
+            "leader": leader.map(JSONValue.string) ?? JSONValue.null,
+            "last_index": lastIndex,
+            "commit_index": commitIndex,
+            "applied_index": appliedIndex,
         ])
     }
 }
@@ -125,7 +149,9 @@ public struct RaftState: Hashable, Sendable, JSONConvertible, JSONWritable {
 /// A member of a datacenter, as one agent sees it.
 public struct MemberState: Hashable, Sendable, JSONConvertible, JSONWritable {
     /// The status of a member in gossip.
-    public enum Status: String, Hashable, Sendable { case none, alive, leaving, left, failed }
+    public enum Status: String, Hashable, Sendable {
+        case none, alive, leaving, left, failed
+    }
 
     /// The member's node name.
     public var name: String
@@ -152,7 +178,11 @@ public struct LinkState: Hashable, Sendable, JSONConvertible, JSONWritable {
 
     var document: JSONValue {
         .object(merging: [
-            "from": from, "to": to, "cut": isCut, "latency": latency, "jitter": jitter,
+            "from": from,
+            "to": to,
+            "cut": isCut,
+            "latency": latency,
+            "jitter": jitter,
             "loss": "\(loss.numerator)/\(loss.denominator)",
         ])
     }
@@ -181,7 +211,8 @@ public struct FaultState: Hashable, Sendable, JSONConvertible, JSONWritable {
         let wait: JSONMembers = waitsFor.map { ["waits_for": $0] } ?? [:]
         return .object(
             [("id", .string(id.description))] + injection + times.document.members + [("agents", agents.document)]
-                + wait.document.members + (notes.isEmpty ? [] : [("notes", notes.document)]))
+                + wait.document.members + (notes.isEmpty ? [] : [("notes", notes.document)])
+        )
     }
 }
 
@@ -210,20 +241,34 @@ extension Cluster {
     func state(of listed: [Agent]) -> ClusterState {
         let roster = roster
         return ClusterState(
-            now: now, agents: listed.map { state(of: $0, isLeader: roster.members[$0.number].isLeader) },
-            instances: instanceStates, links: linkStates(among: listed), faults: faults.active.map(state))
+            now: now,
+            agents: listed.map { state(of: $0, isLeader: roster.members[$0.number].isLeader) },
+            instances: instanceStates,
+            links: linkStates(among: listed),
+            faults: faults.active.map(state)
+        )
     }
 
     var instanceStates: [InstanceState] {
         let lastCalls = Dictionary(
-            instances.all.compactMap { instance in instance.calls.last.map { (instance.settings.service, $0) } },
-            uniquingKeysWith: max)
+            instances.all.compactMap { instance in
+                instance.calls.last.map { (instance.settings.service, $0) }
+            },
+            uniquingKeysWith: max
+        )
+
         return instances.all.filter(\.exists).map {
             InstanceState(
-                name: $0.name, service: $0.settings.service, address: $0.location, agent: agents[$0.agent].name,
+                name: $0.name,
+                service: $0.settings.service,
+                address: $0.location,
+                agent: agents[$0.agent].name,
                 process: $0.start == nil ? .init(rawValue: links[$0.machine].rawValue) ?? .dead : .starting,
-                since: $0.since, calls: $0.calls.count, failed: journal.failures[$0.number] ?? 0,
-                note: note(on: $0, lastCall: lastCalls[$0.settings.service]))
+                since: $0.since,
+                calls: $0.calls.count,
+                failed: journal.failures[$0.number] ?? 0,
+                note: note(on: $0, lastCall: lastCalls[$0.settings.service])
+            )
         }
     }
 
@@ -236,13 +281,22 @@ extension Cluster {
         if instance.start != nil {
             return instance.calls.count == 0 ? "" : "starts; \(count(instance.calls)) too early"
         }
+
         if links[instance.machine] == .running {
             // Callers that ended before it started could not know it.
-            guard instance.calls.count == 0, let lastCall, lastCall - instance.since >= .seconds(10) else { return "" }
+            guard instance.calls.count == 0,
+                let lastCall,
+                lastCall - instance.since >= .seconds(10)
+            else {
+                return ""
+            }
+
             let time = GoDuration.format(.seconds((lastCall - instance.since).milliseconds / 1000))
             return "no calls, although others were called until \(time) after its start"
         }
+
         guard let last = instance.calls.last else { return "" }
+
         let time = GoDuration.format(.milliseconds((last - instance.since).milliseconds))
         let end = links[instance.machine] == .dead ? "after its death" : "since it hangs"
         return "\(count(instance.calls)) \(end), for \(time)"
@@ -251,57 +305,87 @@ extension Cluster {
     private func state(of agent: Agent, isLeader: Bool) -> AgentState {
         let isRunning = links[agent.machine] != .dead
         return AgentState(
-            name: agent.name, node: agent.identity.nodeName, datacenter: agent.identity.datacenter,
-            isServer: agent.identity.isServer, isLeader: isLeader, process: links[agent.machine],
-            consulVersion: agent.identity.release, raftMultiplier: agent.configuration.performance.raftMultiplier,
-            http: agent.identity.httpAddress, raft: isRunning ? agent.server.map(raftState) : nil,
+            name: agent.name,
+            node: agent.identity.nodeName,
+            datacenter: agent.identity.datacenter,
+            isServer: agent.identity.isServer,
+            isLeader: isLeader,
+            process: links[agent.machine],
+            consulVersion: agent.identity.release,
+            raftMultiplier: agent.configuration.performance.raftMultiplier,
+            http: agent.identity.httpAddress,
+            raft: isRunning ? agent.server.map(raftState) : nil,
             members: !isRunning || agents.count > Self.mostListed
-                ? [] : members(seenBy: agent).map { MemberState(name: $0.name, status: $0.status.state) })
+                ? []
+                : members(seenBy: agent).map { MemberState(name: $0.name, status: $0.status.state) }
+        )
     }
 
     private func raftState(of server: Server) -> RaftState {
         let raft = server.raft
         let leader = raft.leader.flatMap { agentsByServerID[$0] }.map { agents[$0].name }
         return RaftState(
-            role: raft.role, term: raft.term, leader: leader, lastIndex: raft.log.lastIndex,
-            commitIndex: raft.commitIndex, appliedIndex: server.lastApplied)
+            role: raft.role,
+            term: raft.term,
+            leader: leader,
+            lastIndex: raft.log.lastIndex,
+            commitIndex: raft.commitIndex,
+            appliedIndex: server.lastApplied
+        )
     }
 
-    func linkStates(atMost limit: Int) -> [LinkState] { links.changed(atMost: limit).map(state) }
+    func linkStates(atMost limit: Int) -> [LinkState] {
+        links.changed(atMost: limit).map(state)
+    }
 
     /// Returns the links that are cut or changed. In a large cluster, a single partition cuts thousands, so only those
     /// among these agents and the servers count.
     private func linkStates(among listed: [Agent]) -> [LinkState] {
         guard agents.count > Self.mostListed else { return linkStates(atMost: 1_000) }
+
         let ends = Set((serverAgents + listed.prefix(100)).map(\.machine)).sorted { $0.number < $1.number }
-        return ends.flatMap { source in ends.map { state(of: LinkEnds(source: source, target: $0)) } }.filter {
-            $0.isCut || LinkQuality(latency: $0.latency, jitter: $0.jitter, loss: $0.loss) != links.usual
-        }
+        return
+            ends
+            .flatMap { source in ends.map { state(of: LinkEnds(source: source, target: $0)) } }
+            .filter {
+                $0.isCut || LinkQuality(latency: $0.latency, jitter: $0.jitter, loss: $0.loss) != links.usual
+            }
     }
 
     private func state(of ends: LinkEnds) -> LinkState {
         let quality = links.quality(from: ends.source, to: ends.target)
         return LinkState(
-            from: name(of: ends.source.number), to: name(of: ends.target.number),
-            isCut: links.isCut(from: ends.source, to: ends.target), latency: quality.latency, jitter: quality.jitter,
-            loss: quality.loss)
+            from: name(of: ends.source.number),
+            to: name(of: ends.target.number),
+            isCut: links.isCut(from: ends.source, to: ends.target),
+            latency: quality.latency,
+            jitter: quality.jitter,
+            loss: quality.loss
+        )
     }
 
     func phase(of agent: Agent) -> (phase: AgentPhase, term: UInt64) {
         let term = agent.server?.raft.term ?? 0
         switch links[agent.machine] {
-        case .dead: return (.down, term)
-        case .frozen: return (.frozen, term)
-        case .running: return (agent.server.flatMap { AgentPhase(rawValue: $0.raft.role.rawValue) } ?? .running, term)
+        case .dead:
+            return (.down, term)
+        case .frozen:
+            return (.frozen, term)
+        case .running:
+            return (agent.server.flatMap { AgentPhase(rawValue: $0.raft.role.rawValue) } ?? .running, term)
         }
     }
 
     /// True if clients that ask for healthy instances get this one.
     func lists(_ instance: Instance) -> Bool {
-        let agent = agents[instance.agent].identity, node = agent.nodeName
+        let agent = agents[instance.agent].identity
+        let node = agent.nodeName
         guard let catalog = leader(of: agent.datacenter)?.server?.store.catalog,
             catalog.service(instance.name, onNode: node) != nil
-        else { return false }
+        else {
+            return false
+        }
+
         let checks =
             catalog.checks(ofService: instance.name, onNode: node) + catalog.checks(ofService: "", onNode: node)
         return checks.allSatisfy { $0.value.status == .passing }
@@ -330,7 +414,9 @@ extension Member.Status {
 
 /// The state of an agent or a service instance in pictures: its role in Raft, or that of its process. An instance that
 /// has been scaled away is gone.
-package enum AgentPhase: String, Sendable { case leader, follower, candidate, starting, running, frozen, down, gone }
+package enum AgentPhase: String, Sendable {
+    case leader, follower, candidate, starting, running, frozen, down, gone
+}
 
 extension Agent {
     /// The server that a client agent asks first; nil for a server.

@@ -38,51 +38,94 @@ final class History {
     private static let mostLocks = 200
 
     /// Notes the state of every agent when the world is ready.
-    func begin(_ cluster: Cluster) { for agent in cluster.agents { noteState(of: agent, in: cluster) } }
+    func begin(_ cluster: Cluster) {
+        for agent in cluster.agents {
+            noteState(of: agent, in: cluster)
+        }
+    }
 
     func note(_ observation: Observation, in cluster: Cluster) {
         updateLinks(of: cluster)
         switch observation {
-        case .answered(Instance.first..., _): break
+        case .answered(Instance.first..., _):
+            break
         case .process(let number, _) where number >= Instance.first:
-            if let instance = cluster.instances[number] { noteState(of: instance, in: cluster) }
-        case .became(let agent, _, _), .process(let agent, _): noteState(of: cluster.agents[agent], in: cluster)
+            if let instance = cluster.instances[number] {
+                noteState(of: instance, in: cluster)
+            }
+        case .became(let agent, _, _), .process(let agent, _):
+            noteState(of: cluster.agents[agent], in: cluster)
         case .applied(let agent, _, _), .restored(let agent, _):
             noteLocks(of: cluster.agents[agent], at: cluster.now)
             noteCatalog(of: cluster.agents[agent], in: cluster)
         case .fault(let fault, let isOver):
             linksChangedAt = cluster.now
-            if isOver { faults.ended(fault.id.path, at: cluster.now) } else { began(fault, in: cluster) }
-        case .saw(_, let member, _) where !cluster.agents[member].identity.isServer: break
+            if isOver {
+                faults.ended(fault.id.path, at: cluster.now)
+            } else {
+                began(fault, in: cluster)
+            }
+        case .saw(_, let member, _) where !cluster.agents[member].identity.isServer:
+            break
         case .saw(let agent, _, _), .answered(let agent, _):
             // After news or a failed call, a client agent asks another server.
-            if !cluster.agents[agent].identity.isServer { noteState(of: cluster.agents[agent], in: cluster) }
-        case .followed, .asked: break
+            if !cluster.agents[agent].identity.isServer {
+                noteState(of: cluster.agents[agent], in: cluster)
+            }
+        case .followed, .asked:
+            break
         }
     }
 
     /// Notes which server each client agent asks. Calls that no client has caused can change that, too.
     func updateClients(of cluster: Cluster) {
-        for agent in cluster.agents where !agent.identity.isServer { noteState(of: agent, in: cluster) }
+        for agent in cluster.agents where !agent.identity.isServer {
+            noteState(of: agent, in: cluster)
+        }
     }
 
     private func noteState(of agent: Agent, in cluster: Cluster) {
-        let (phase, term) = cluster.phase(of: agent), server = agent.askedServer
-        if let last = latest[agent.number], last.phase == phase, last.term == term, last.server == server { return }
+        let (phase, term) = cluster.phase(of: agent)
+        let server = agent.askedServer
+        if let last = latest[agent.number],
+            last.phase == phase,
+            last.term == term,
+            last.server == server
+        {
+            return
+        }
+
         add(State(agent: agent.number, since: cluster.now, phase: phase, term: term, server: server))
     }
 
     private func noteState(of instance: Instance, in cluster: Cluster) {
-        let phase = cluster.phase(of: instance), isListed = phase == .running || cluster.lists(instance)
-        if let last = latest[instance.number], last.phase == phase, last.term == 1 || isListed { return }
-        add(State(agent: instance.number, since: cluster.now, phase: phase, term: isListed ? 0 : 1, server: nil))
+        let phase = cluster.phase(of: instance)
+        let isListed = phase == .running || cluster.lists(instance)
+        if let last = latest[instance.number], last.phase == phase, last.term == 1 || isListed {
+            return
+        }
+
+        add(
+            State(
+                agent: instance.number,
+                since: cluster.now,
+                phase: phase,
+                term: isListed ? 0 : 1,
+                server: nil
+            )
+        )
     }
 
     /// Notes when the leader's catalog no longer lists dead instances.
     private func noteCatalog(of agent: Agent, in cluster: Cluster) {
-        guard !cluster.instances.isEmpty, agent.isLeader, let indexes = agent.server?.store.catalog.indexes,
+        guard !cluster.instances.isEmpty,
+            agent.isLeader,
+            let indexes = agent.server?.store.catalog.indexes,
             max(indexes.services, indexes.checks) != catalogIndex
-        else { return }
+        else {
+            return
+        }
+
         catalogIndex = max(indexes.services, indexes.checks)
         for instance in cluster.instances.all where cluster.links[instance.machine] != .running {
             noteState(of: instance, in: cluster)
@@ -92,10 +135,12 @@ final class History {
     private func add(_ state: State) {
         if states.count >= max(Self.mostStates, 4 * latest.count) {
             // Everybody's latest state stays known.
-            let old = states.prefix(states.count / 4), kept = old.filter { latest[$0.agent]?.since == $0.since }
+            let old = states.prefix(states.count / 4)
+            let kept = old.filter { latest[$0.agent]?.since == $0.since }
             states.replaceSubrange(..<old.count, with: kept)
             forgottenStates += old.count - kept.count
         }
+
         latest[state.agent] = state
         states.append(state)
     }
@@ -103,11 +148,17 @@ final class History {
     /// Notes the links after a fault. When a fault is observed, the links are still as before.
     func updateLinks(of cluster: Cluster) {
         guard let since = linksChangedAt.take() else { return }
+
         let changed = cluster.linkStates(atMost: Self.mostLinks).map { link in
             [link.from, link.to, link.change(from: cluster.links.usual)]
         }
-        if changed == links.last?.changed ?? [] { return }
-        if links.count == Self.mostLinkChanges { links.removeFirst() }
+        if changed == links.last?.changed ?? [] {
+            return
+        }
+        if links.count == Self.mostLinkChanges {
+            links.removeFirst()
+        }
+
         links.append((since, changed))
     }
 
@@ -116,46 +167,81 @@ final class History {
     private func began(_ fault: ActiveFault, in cluster: Cluster) {
         let names = fault.agents.map(cluster.name)
         faults.began(
-            fault.id.path, fault.fault.kind, detail: fault.fault.detail, names, at: cluster.now, until: fault.until)
-        if fault.fault.isMomentary { faults.ended(fault.id.path, at: cluster.now) }
+            fault.id.path,
+            fault.fault.kind,
+            detail: fault.fault.detail,
+            names,
+            at: cluster.now,
+            until: fault.until
+        )
+
+        if fault.fault.isMomentary {
+            faults.ended(fault.id.path, at: cluster.now)
+        }
     }
 
     func began(_ rule: WireRuleTable.Entry) {
         let until = rule.rule.lifetime.map { rule.addedAt + $0 }
         let agents = rule.rule.match.agent.map { [$0] } ?? []
-        faults.began(rule.path, "wire rule", detail: rule.rule.detail, agents, at: rule.addedAt, until: until)
+        faults.began(
+            rule.path,
+            "wire rule",
+            detail: rule.rule.detail,
+            agents,
+            at: rule.addedAt,
+            until: until
+        )
     }
 
-    func ended(_ rule: WireRuleTable.Entry, at now: Instant) { faults.ended(rule.path, at: now) }
+    func ended(_ rule: WireRuleTable.Entry, at now: Instant) {
+        faults.ended(rule.path, at: now)
+    }
 
     /// Notes which faults and rules a known failure consists of.
     func began(_ failure: FailureSetup) {
-        for id in failure.faults { faults.belongs(id.path, to: failure.name) }
-        for rule in failure.rules { faults.belongs(WireRuleTable.Entry.path(of: rule), to: failure.name) }
+        for id in failure.faults {
+            faults.belongs(id.path, to: failure.name)
+        }
+        for rule in failure.rules {
+            faults.belongs(WireRuleTable.Entry.path(of: rule), to: failure.name)
+        }
     }
 
     // MARK: Locks
 
     private func noteLocks(of agent: Agent, at now: Instant) {
         let datacenter = agent.identity.datacenter
-        guard agent.isLeader, let store = agent.server?.store, lockVersions[datacenter] != store.kv.holderVersion else {
+        guard agent.isLeader,
+            let store = agent.server?.store,
+            lockVersions[datacenter] != store.kv.holderVersion
+        else {
             return
         }
+
         lockVersions[datacenter] = store.kv.holderVersion
         let held = store.kv.holders(upTo: Self.mostLocks)
         let ids = held.map { "\(datacenter) \($0.session) \($0.key.text)" }
-        for id in openLocks[datacenter] ?? [] where !ids.contains(id) { locks.ended(id, at: now) }
+        for id in openLocks[datacenter] ?? [] where !ids.contains(id) {
+            locks.ended(id, at: now)
+        }
+
         for (lock, id) in zip(held, ids) where openLocks[datacenter]?.contains(id) != true {
             locks.began(id, lock.key.text, [store.sessions[lock.session]?.holderName ?? ""], at: now)
         }
+
         openLocks[datacenter] = ids
     }
 }
 
-extension FaultID { fileprivate var path: String { "faults/\(self)" } }
+extension FaultID {
+    fileprivate var path: String { "faults/\(self)" }
+}
 
 extension WireRuleTable.Entry {
-    fileprivate static func path(of id: String) -> String { "wire/" + PercentEncoding.encodePath(id) }
+    fileprivate static func path(of id: String) -> String {
+        "wire/" + PercentEncoding.encodePath(id)
+    }
+
     fileprivate var path: String { Self.path(of: rule.id) }
 }
 
@@ -167,13 +253,18 @@ extension Session {
 extension LinkState {
     /// The difference to a healthy link, in words.
     fileprivate func change(from usual: LinkQuality) -> String {
-        if isCut { return "cut" }
-        let delay = latency - usual.latency, percent = 100 * Double(loss.numerator) / Double(loss.denominator)
+        if isCut {
+            return "cut"
+        }
+
+        let delay = latency - usual.latency
+        let percent = 100 * Double(loss.numerator) / Double(loss.denominator)
         let words = [
             delay > .zero ? "+\(GoDuration.format(delay))" : nil,
             jitter > usual.jitter ? "± \(GoDuration.format(jitter))" : nil,
             percent > 0 ? "\(GoFloat.json(percent))% lost" : nil,
         ]
+
         return words.compactMap { $0 }.joined(separator: ", ")
     }
 }
@@ -206,11 +297,29 @@ struct Episodes {
     private static let most = 1_000
 
     mutating func began(
-        _ id: String, _ what: String, detail: String = "", _ names: [String], at now: Instant, until: Instant? = nil
+        _ id: String,
+        _ what: String,
+        detail: String = "",
+        _ names: [String],
+        at now: Instant,
+        until: Instant? = nil
     ) {
         changes += 1
-        if all.count == Self.most { all.removeFirst(all.count / 4) }
-        all.append(Episode(id: id, what: what, detail: detail, names: names, from: now, until: until, change: changes))
+        if all.count == Self.most {
+            all.removeFirst(all.count / 4)
+        }
+
+        all.append(
+            Episode(
+                id: id,
+                what: what,
+                detail: detail,
+                names: names,
+                from: now,
+                until: until,
+                change: changes
+            )
+        )
     }
 
     mutating func ended(_ id: String, at now: Instant) {
@@ -228,7 +337,9 @@ struct Episodes {
     }
 
     /// Returns the episodes that have changed since then.
-    func after(_ change: Int) -> [Episode] { change == changes ? [] : all.filter { $0.change > change } }
+    func after(_ change: Int) -> [Episode] {
+        change == changes ? [] : all.filter { $0.change > change }
+    }
 }
 
 extension Fault {
@@ -239,7 +350,9 @@ extension Fault {
 extension WireRule {
     /// The rule's action and its requests: `delay from 1s to 2s, path /v1/kv/*`.
     package var detail: String {
-        let effects = (json["actions"]?.elements ?? []).map { String($0.words().map { $0 == "_" ? " " : $0 }) }
+        let effects = (json["actions"]?.elements ?? []).map {
+            String($0.words().map { $0 == "_" ? " " : $0 })
+        }
         let requests = json["match"]?.words(without: ["token"]) ?? ""
         return (effects + [requests]).filter { !$0.isEmpty }.joined(separator: ", ")
     }
@@ -249,11 +362,15 @@ extension JSONValue {
     /// The value as a person writes it in a few words.
     fileprivate func words(without names: Set<String> = [], separator: String = ", ") -> String {
         switch self {
-        case .array(let elements): elements.map { $0.words() }.joined(separator: ",")
+        case .array(let elements):
+            elements.map { $0.words() }.joined(separator: ",")
         case .object(let members):
-            members.filter { !names.contains($0.name) }.map { "\($0.name) \($0.value.words(separator: " "))" }.joined(
-                separator: separator)
-        default: text
+            members
+                .filter { !names.contains($0.name) }
+                .map { "\($0.name) \($0.value.words(separator: " "))" }
+                .joined(separator: separator)
+        default:
+            text
         }
     }
 }

@@ -26,8 +26,13 @@ struct HistoryReader {
             json.member("seconds", seconds(cluster.now))
             if isFirst {
                 json.member("start", origin.document.text)
-                json.array("agents") { json in for agent in cluster.agents { json.members(Self.members(of: agent)) } }
+                json.array("agents") { json in
+                    for agent in cluster.agents {
+                        json.members(Self.members(of: agent))
+                    }
+                }
             }
+
             writeStates(history, of: cluster, to: &json)
             write(history.faults.after(seenFaults), as: "faults", to: &json)
             write(history.locks.after(seenLocks), as: "locks", to: &json)
@@ -35,37 +40,53 @@ struct HistoryReader {
             writeLinks(history, to: &json)
             json.array("loads") { json in loads.write(cluster.journal, to: &json) }
         }
+
         isFirst = false
         seenFaults = history.faults.changes
         seenLocks = history.locks.changes
     }
 
     /// The agents start before the first second of the picture.
-    private func seconds(_ time: Instant) -> Double { max(.zero, time - origin).inSeconds }
+    private func seconds(_ time: Instant) -> Double {
+        max(.zero, time - origin).inSeconds
+    }
 
     private static func members(of agent: Agent) -> JSONMembers {
         [
-            "name": agent.name, "node": agent.identity.nodeName, "datacenter": agent.identity.datacenter,
-            "role": agent.identity.isServer ? "server" : "client", "http": agent.identity.httpAddress,
+            "name": agent.name,
+            "node": agent.identity.nodeName,
+            "datacenter": agent.identity.datacenter,
+            "role": agent.identity.isServer ? "server" : "client",
+            "http": agent.identity.httpAddress,
         ]
     }
 
     /// Writes each state as `[agent, since, state, term]`, and for a client agent also the server that it asks. Before
     /// them come the instances among these agents, which can be new, or have new addresses.
-    private mutating func writeStates(_ history: History, of cluster: Cluster, to json: inout JSONWriter) {
+    private mutating func writeStates(
+        _ history: History,
+        of cluster: Cluster,
+        to json: inout JSONWriter
+    ) {
         let news = history.states.dropFirst(max(0, seenStates - history.forgottenStates))
         json.array("instances") { json in
             for number in Set(news.map(\.agent)).sorted() {
                 guard let instance = cluster.instances[number] else { continue }
+
                 json.members([
-                    "number": number, "name": instance.name, "service": instance.settings.service,
-                    "at": cluster.agents[instance.agent].name, "http": instance.location,
+                    "number": number,
+                    "name": instance.name,
+                    "service": instance.settings.service,
+                    "at": cluster.agents[instance.agent].name,
+                    "http": instance.location,
                 ])
             }
         }
+
         json.array("states") { json in
             for state in news {
-                let start = seconds(state.since), phase = state.phase.rawValue
+                let start = seconds(state.since)
+                let phase = state.phase.rawValue
                 if let server = state.server {
                     json.list(state.agent, start, phase, state.term, server)
                 } else {
@@ -73,6 +94,7 @@ struct HistoryReader {
                 }
             }
         }
+
         seenStates = history.forgottenStates + history.states.count
     }
 
@@ -84,11 +106,23 @@ struct HistoryReader {
                     json.member("what", episode.what)
                     json.member("detail", episode.detail)
                     json.member("names", episode.names)
-                    if let failure = episode.failure { json.member("failure", failure) }
+
+                    if let failure = episode.failure {
+                        json.member("failure", failure)
+                    }
+
                     json.member("from", seconds(episode.from))
                     json.key("to")
-                    if let end = episode.to { json.double(seconds(end)) } else { json.null() }
-                    if let end = episode.until { json.member("until", seconds(end)) }
+
+                    if let end = episode.to {
+                        json.double(seconds(end))
+                    } else {
+                        json.null()
+                    }
+
+                    if let end = episode.until {
+                        json.member("until", seconds(end))
+                    }
                 }
             }
         }
@@ -111,17 +145,26 @@ struct HistoryReader {
         var newest: [String: UInt64] = [:]
         for agent in cluster.serverAgents {
             newest[agent.identity.datacenter, default: 0] = max(
-                newest[agent.identity.datacenter, default: 0], agent.server?.raft.commitIndex ?? 0)
+                newest[agent.identity.datacenter, default: 0],
+                agent.server?.raft.commitIndex ?? 0
+            )
         }
+
         json.array("servers") { json in
             for agent in cluster.serverAgents {
-                guard let server = agent.server, cluster.links[agent.machine] == .running else { continue }
+                guard let server = agent.server,
+                    cluster.links[agent.machine] == .running
+                else {
+                    continue
+                }
+
                 let leader = server.raft.leader.flatMap { cluster.agentsByServerID[$0] } ?? -1
                 let datacenter = agent.identity.datacenter
                 let known = committed[datacenter] ?? newest[datacenter] ?? 0
                 json.list(agent.number, leader, known - min(known, server.lastApplied))
             }
         }
+
         committed = newest
     }
 }
@@ -157,7 +200,9 @@ struct LoadReader {
     /// The maximum number of clients. All others count as one.
     private static let mostClients = 200
 
-    init(from origin: Instant) { self.origin = origin }
+    init(from origin: Instant) {
+        self.origin = origin
+    }
 
     /// Writes for each client `[second, requests, errors, slowest, outdated]`, and some failures as `[time, request,
     /// status, reason, duration]`.
@@ -165,21 +210,43 @@ struct LoadReader {
         for client in takeNew(from: journal).sorted(by: { $0.name.precedesInBytes($1.name) }) {
             json.object { json in
                 json.member("name", client.name)
-                if let instance = client.instance { json.member("instance", instance) }
-                json.array("slots") { json in for second in client.seconds { write(second, to: &json) } }
-                json.array("failures") { json in for record in client.failures { write(record, to: &json) } }
+                if let instance = client.instance {
+                    json.member("instance", instance)
+                }
+
+                json.array("slots") { json in
+                    for second in client.seconds {
+                        write(second, to: &json)
+                    }
+                }
+
+                json.array("failures") { json in
+                    for record in client.failures {
+                        write(record, to: &json)
+                    }
+                }
             }
         }
     }
 
     private func write(_ second: Second, to json: inout JSONWriter) {
-        json.list(second.number, second.requests, second.errors, second.slowest.inSeconds, second.outdated)
+        json.list(
+            second.number,
+            second.requests,
+            second.errors,
+            second.slowest.inSeconds,
+            second.outdated
+        )
     }
 
     private func write(_ record: JournalRecord, to json: inout JSONWriter) {
         json.list(
-            (record.at - origin).inSeconds, "\(record.method.name) \(Redaction.path(record.path))", record.status,
-            record.why, ((record.endedAt ?? record.at) - record.at).inSeconds)
+            (record.at - origin).inSeconds,
+            "\(record.method.name) \(Redaction.path(record.path))",
+            record.status,
+            record.why,
+            ((record.endedAt ?? record.at) - record.at).inSeconds
+        )
     }
 
     /// Returns the clients with requests that are new or have ended since the last call.
@@ -188,6 +255,7 @@ struct LoadReader {
     private mutating func takeNew(from journal: Journal) -> [Client] {
         var clients: [Client] = []
         var places: [String: Int] = [:]
+
         /// A connection's address is found faster than its client's name is made.
         var placesByAddress: [String: Int] = [:]
         var placesByInstance: [Int: Int] = [:]
@@ -195,29 +263,54 @@ struct LoadReader {
         func place(of record: JournalRecord) -> Int {
             if record.agent >= Instance.first {
                 let place = placesByInstance[record.agent] ?? clients.count
-                if place == clients.count { clients.append(Client(name: "", instance: record.agent)) }
+                if place == clients.count {
+                    clients.append(Client(name: "", instance: record.agent))
+                }
                 placesByInstance[record.agent] = place
                 return place
             }
-            if let place = placesByAddress[record.client] { return place }
+
+            if let place = placesByAddress[record.client] {
+                return place
+            }
+
             var name = record.clientName
-            if places[name] == nil, places.count >= Self.mostClients { name = "others" }
+            if places[name] == nil, places.count >= Self.mostClients {
+                name = "others"
+            }
+
             let place = places[name] ?? clients.count
-            if place == clients.count { clients.append(Client(name: name)) }
-            (places[name], placesByAddress[record.client]) = (place, place)
+            if place == clients.count {
+                clients.append(Client(name: name))
+            }
+
+            places[name] = place
+            placesByAddress[record.client] = place
             return place
         }
 
         func count(_ record: JournalRecord, isNew: Bool) {
-            if record.userAgent == JournalRecord.simulationClient { return }
-            if record.endedAt == nil { open.append(record.number) }
+            if record.userAgent == JournalRecord.simulationClient {
+                return
+            }
+            if record.endedAt == nil {
+                open.append(record.number)
+            }
+
             clients[place(of: record)].count(record, isNew: isNew, from: origin)
         }
 
         let older = open.compactMap { journal.record($0) }
         open = []
-        for record in older { count(record, isNew: false) }
-        for record in journal.after(seen) { count(record, isNew: true) }
+
+        for record in older {
+            count(record, isNew: false)
+        }
+
+        for record in journal.after(seen) {
+            count(record, isNew: true)
+        }
+
         seen = journal.total
         return clients
     }
@@ -227,15 +320,28 @@ extension LoadReader.Client {
     /// Adds a request. Requests come in the order of their times.
     fileprivate mutating func count(_ record: JournalRecord, isNew: Bool, from origin: Instant) {
         let number = (record.at - origin).nanoseconds / 1_000_000_000
-        if seconds.last?.number != number { seconds.append(LoadReader.Second(number: number)) }
+        if seconds.last?.number != number {
+            seconds.append(LoadReader.Second(number: number))
+        }
+
         let last = seconds.count - 1
-        if isNew { seconds[last].requests += 1 }
+        if isNew {
+            seconds[last].requests += 1
+        }
+
         guard let end = record.endedAt else { return }
         // A blocking query takes long because nothing happens.
         seconds[last].slowest = max(seconds[last].slowest, end - record.at - record.blockedFor)
-        if record.isOutdated { seconds[last].outdated += 1 }
+
+        if record.isOutdated {
+            seconds[last].outdated += 1
+        }
+
         guard record.isError else { return }
+
         seconds[last].errors += 1
-        if seconds[last].errors <= LoadReader.mostFailures { failures.append(record) }
+        if seconds[last].errors <= LoadReader.mostFailures {
+            failures.append(record)
+        }
     }
 }

@@ -16,42 +16,73 @@ final class RollingUpgrade {
     /// The interval at which the operator looks at the cluster.
     private static let pause = Duration.milliseconds(100)
 
-    init(_ fault: ActiveFault, to release: ConsulRelease, waits: Bool, down: Duration?, in cluster: Cluster) {
-        (self.cluster, id, self.release, self.waits, downtime) = (cluster, fault.id, release, waits, down)
+    init(
+        _ fault: ActiveFault,
+        to release: ConsulRelease,
+        waits: Bool,
+        down: Duration?,
+        in cluster: Cluster
+    ) {
+        self.cluster = cluster
+        id = fault.id
+        self.release = release
+        self.waits = waits
+        downtime = down
         let agents = fault.agents.map { cluster.agents[$0] }.filter { $0.identity.release != release }
-        (servers, clients) = (agents.filter(\.identity.isServer), agents.filter { !$0.identity.isServer })
-        (isRolling, batch) = (servers.count > 1, max(1, clients.count / 10))
+        servers = agents.filter(\.identity.isServer)
+        clients = agents.filter { !$0.identity.isServer }
+        isRolling = servers.count > 1
+        batch = max(1, clients.count / 10)
     }
 
     func begin() {
         if let agent = (servers + clients).first(where: { release < $0.identity.release }) {
             warnOfRollback(from: agent)
         }
-        if servers.isEmpty, let agent = clients.first,
+
+        if servers.isEmpty,
+            let agent = clients.first,
             peers(of: agent).contains(where: { $0.identity.release < release })
         {
             note("Some servers are older than \(release), and drop the fields that they don't know: upgrade them first")
         }
+
         next()
     }
 
     private func next() {
         guard cluster.faults[id] != nil else { return }
-        if let client = clients.first, servers.isEmpty || release < client.identity.release { return replaceClients() }
+
+        if let client = clients.first, servers.isEmpty || release < client.identity.release {
+            return replaceClients()
+        }
+
         guard !servers.isEmpty else { return _ = cluster.undo(id) }
         // Everything would wait for a server that is down already.
         let place = servers.firstIndex { !isRunning($0) } ?? servers.firstIndex { !$0.isLeader }
         let agent = servers.remove(at: place ?? 0)
-        let anyServer = { [self] in isRunning(agent) ? peers(of: agent).lazy.compactMap(obstacle).first : nil }
-        if !waits, let server = peers(of: agent).first(where: { $0 !== agent && isRunning($0) && !hasVote($0) }) {
+        let anyServer = { [self] in
+            isRunning(agent) ? peers(of: agent).lazy.compactMap(obstacle).first : nil
+        }
+
+        if !waits,
+            let server = peers(of: agent).first(where: { $0 !== agent && isRunning($0) && !hasVote($0) })
+        {
             note("\(server.name) has no vote yet: wait for `Voter` in `operator raft list-peers` before the next")
         }
+
         wait(for: anyServer) { [self] in
-            guard isRunning(agent), agent.isLeader, peers(of: agent).count > 1 else { return replaceServer(agent) }
+            guard isRunning(agent),
+                agent.isLeader,
+                peers(of: agent).count > 1
+            else {
+                return replaceServer(agent)
+            }
             guard waits, isRolling else {
                 note("\(agent.name) leads, so writes fail until an election: upgrade the leader last, after a transfer")
                 return replaceServer(agent)
             }
+
             note("\(agent.name) leads, and hands that over first (`operator raft transfer-leader`)")
             // The operator goes on even if the leader dies meanwhile.
             cluster.transferLeadership(from: agent, to: nil) { _ in }
@@ -63,9 +94,13 @@ final class RollingUpgrade {
 
     private func replaceServer(_ agent: Agent) {
         if isRunning(agent), peers(of: agent).count > 1, cluster.faults[id] != nil {
-            let voters = peers(of: agent).filter(hasVote), rest = voters.count { $0 !== agent && isRunning($0) }
-            if rest <= voters.count / 2 { note("Without \(agent.name), the servers have no quorum") }
+            let voters = peers(of: agent).filter(hasVote)
+            let rest = voters.count { $0 !== agent && isRunning($0) }
+            if rest <= voters.count / 2 {
+                note("Without \(agent.name), the servers have no quorum")
+            }
         }
+
         // Autopilot takes the vote of a server that is away for 20 seconds.
         replace(agent, after: downtime ?? .seconds(isRolling ? 20 : 1)) { [self] in
             wait(for: { [self] in obstacle(agent) }, then: next)
@@ -79,7 +114,9 @@ final class RollingUpgrade {
         for agent in agents {
             replace(agent, after: downtime ?? .seconds(1)) { [self] in
                 open -= 1
-                if open == 0 { wait(for: { [self] in agents.lazy.compactMap(obstacle).first }, then: next) }
+                if open == 0 {
+                    wait(for: { [self] in agents.lazy.compactMap(obstacle).first }, then: next)
+                }
             }
         }
     }
@@ -87,11 +124,18 @@ final class RollingUpgrade {
     /// Ends an agent as SIGTERM does, and starts it with the other release: at once if the upgrade is undone meanwhile.
     private func replace(_ agent: Agent, after downtime: Duration, then proceed: @escaping () -> Void) {
         let leaves = isRunning(agent) && agent.configuration.leave.onTerminate && cluster.agents.count > 1
-        if leaves { cluster.leave(agent) } else { cluster.terminate(agent) }
+        if leaves {
+            cluster.leave(agent)
+        } else {
+            cluster.terminate(agent)
+        }
+
         cluster.endFaults(thatStop: agent.number)
         cluster.faults[id]?.waitsFor = "\(agent.name), which starts again as \(release)"
+
         // Consul waits 15 seconds at most for its leave.
-        let process = agent.incarnation, limit = cluster.now + .seconds(15)
+        let process = agent.incarnation
+        let limit = cluster.now + .seconds(15)
         poll { [self] in
             cluster.links[agent.machine] != .running || agent.incarnation != process || cluster.now >= limit
         } then: { [self] in
@@ -101,8 +145,13 @@ final class RollingUpgrade {
             let end = cluster.now + downtime
             poll(until: { [self] in cluster.now >= end || cluster.faults[id] == nil }) { [self] in
                 // Other faults may have come meanwhile.
-                if !agent.faults.isDown { cluster.restart(agent) }
-                if agent.faults.isFrozen { cluster.freeze(agent) }
+                if !agent.faults.isDown {
+                    cluster.restart(agent)
+                }
+                if agent.faults.isFrozen {
+                    cluster.freeze(agent)
+                }
+
                 proceed()
             }
         }
@@ -117,34 +166,51 @@ final class RollingUpgrade {
             cluster.faults[id]?.waitsFor = reason
             return reason == nil || cluster.faults[id] == nil
         } then: { [self] in
-            if cluster.faults[id] != nil { proceed() }
+            if cluster.faults[id] != nil {
+                proceed()
+            }
         }
     }
 
     private func poll(until isDone: @escaping () -> Bool, then proceed: @escaping () -> Void) {
-        if isDone() { return proceed() }
-        cluster.machines.schedule(at: cluster.now + Self.pause) { [self] in poll(until: isDone, then: proceed) }
+        if isDone() {
+            return proceed()
+        }
+        cluster.machines.schedule(at: cluster.now + Self.pause) { [self] in
+            poll(until: isDone, then: proceed)
+        }
     }
 
     /// Returns why an agent is not ready for the next step, or nil if it is.
     private func obstacle(_ agent: Agent) -> String? {
         guard isRunning(agent) else { return "\(agent.name), which is not running" }
-        guard let leader = cluster.leader(of: agent.identity.datacenter), let lead = leader.server,
+        guard let leader = cluster.leader(of: agent.identity.datacenter),
+            let lead = leader.server,
             lead.leadership?.isEstablished == true
-        else { return "a leader in \(agent.identity.datacenter)" }
+        else {
+            return "a leader in \(agent.identity.datacenter)"
+        }
         guard let server = agent.server else {
             let node = lead.store.catalog.node(named: agent.identity.nodeName)?.value
             let isBack = node?.meta?[NodeInfo.versionKey] == agent.identity.release.description
             return isBack || agent.requests.acl.isEnabled && !agent.servers.isEmpty
-                ? nil : "\(agent.name), which is not back in the catalog"
+                ? nil
+                : "\(agent.name), which is not back in the catalog"
         }
-        if !hasVote(agent) { return "\(agent.name), which has no vote yet (`Voter` in `operator raft list-peers`)" }
+
+        if !hasVote(agent) {
+            return "\(agent.name), which has no vote yet (`Voter` in `operator raft list-peers`)"
+        }
+
         let isHealthy = cluster.autopilotState(of: lead).server(server.id)?.isHealthy == true
         return isHealthy && server.raft.leader == lead.id && server.lastApplied >= lead.raft.firstOwnIndex
-            ? nil : "\(agent.name), which is not healthy yet (`operator autopilot state`)"
+            ? nil
+            : "\(agent.name), which is not healthy yet (`operator autopilot state`)"
     }
 
-    private func isRunning(_ agent: Agent) -> Bool { cluster.links[agent.machine] == .running && !agent.isTerminating }
+    private func isRunning(_ agent: Agent) -> Bool {
+        cluster.links[agent.machine] == .running && !agent.isTerminating
+    }
 
     private func peers(of agent: Agent) -> [Agent] {
         cluster.serverAgents.filter { $0.identity.datacenter == agent.identity.datacenter }
@@ -152,13 +218,17 @@ final class RollingUpgrade {
 
     /// True if the server with the latest log counts the agent as a voter.
     private func hasVote(_ agent: Agent) -> Bool {
-        let latest = peers(of: agent).compactMap(\.server).max { $0.raft.log.lastIndex < $1.raft.log.lastIndex }
+        let latest = peers(of: agent).compactMap(\.server).max {
+            $0.raft.log.lastIndex < $1.raft.log.lastIndex
+        }
         return latest?.raft.membership.latest.hasVote(ServerID(agent.identity.nodeID)) ?? false
     }
 
     // MARK: Advice
 
-    private func note(_ text: String) { cluster.faults[id]?.notes.append(text) }
+    private func note(_ text: String) {
+        cluster.faults[id]?.notes.append(text)
+    }
 
     private func warnOfRollback(from agent: Agent) {
         var older = agent.configuration
@@ -172,7 +242,9 @@ final class RollingUpgrade {
                 : "All writes since the last Raft snapshot can be lost: take `snapshot save` first"
             note("Consul \(release) cannot read `raft/wal`, so \(names) will start without a log. \(outcome)")
         }
+
         guard let state = servers.first?.server?.store.snapshot else { return }
+
         var known = state
         known.cut(to: release)
         let parts = [
@@ -180,6 +252,7 @@ final class RollingUpgrade {
             ("ACL records", state.acl.binaryForm != known.acl.binaryForm),
             ("configuration entries", state.configEntries.binaryForm != known.configEntries.binaryForm),
         ]
+
         for (name, isCut) in parts where isCut {
             note("Some \(name) have fields that Consul \(release) doesn't know. Its next snapshot loses them for good")
         }

@@ -31,17 +31,25 @@ public struct Failure: Sendable {
             #""/v1/kv/*", "/v1/catalog/*", "/v1/health/*", "/v1/session/*", "/v1/txn", "/v1/acl/*", "#
             + #""/v1/config*", "/v1/connect/*", "/v1/coordinate/*", "/v1/discovery-chain/*", "/v1/internal/*", "#
             + #""/v1/operator/*", "/v1/peering*", "/v1/query*", "/v1/snapshot""#
+
         let file = String(decoding: BuiltInFile.named("failures.json")?.content ?? [], as: UTF8.self)
-        let text = file.split(separator: #""{leader}""#, omittingEmptySubsequences: false).joined(separator: leader)
+        let text = file.split(
+            separator: #""{leader}""#,
+            omittingEmptySubsequences: false
+        ).joined(separator: leader)
+
         return (JSONValue.reading(Array(text.utf8))?.elements ?? []).map(Failure.init)
     }()
 
     private init(_ json: JSONValue) {
         let steps = { (list: String) in json[list]?.elements.map(FailureStep.init) }
-        (name, row, summary) = (json.text("name"), json.text("row"), json.text("summary"))
-        (alone, servers, clients, datacenters) = (
-            steps("alone"), steps("servers"), steps("clients"), steps("datacenters")
-        )
+        name = json.text("name")
+        row = json.text("row")
+        summary = json.text("summary")
+        alone = steps("alone")
+        servers = steps("servers")
+        clients = steps("clients")
+        datacenters = steps("datacenters")
     }
 
     private static func known(_ name: String) -> Failure {
@@ -113,7 +121,9 @@ public struct Failure: Sendable {
     public static let txnConflict = known("txn-conflict")
     public static let maintenance = known("maintenance")
 
-    func state(isActive: Bool) -> JSONMembers { ["name": name, "row": row, "summary": summary, "active": isActive] }
+    func state(isActive: Bool) -> JSONMembers {
+        ["name": name, "row": row, "summary": summary, "active": isActive]
+    }
 
     /// Returns the failure with this name, or the first one with this row.
     public static func named(_ name: String) -> Failure? {
@@ -124,10 +134,15 @@ public struct Failure: Sendable {
     ///
     /// - Throws: `SettingError` with similar names if there is none.
     package static func find(_ name: String) throws(SettingError) -> Failure {
-        if let failure = named(name) { return failure }
-        let names = all.map(\.name), words = Set(name.split(separator: "-"))
+        if let failure = named(name) {
+            return failure
+        }
+
+        let names = all.map(\.name)
+        let words = Set(name.split(separator: "-"))
         let near = NearestWord.to(name, among: names)
         let related = names.filter { !words.isDisjoint(with: $0.split(separator: "-")) }
+
         // A name that shares a word says more than one with similar letters.
         let best = near.map { related.isEmpty || related.contains($0) ? [$0] : [] } ?? []
         let hints = (best + related.filter { $0 != near }).prefix(6).joined(separator: ", ")
@@ -171,12 +186,20 @@ enum FailureStep: Sendable {
             } else if json["kind"] != nil {
                 self = .fault(try Injection(body: json.json).fault)
             } else if json["target"] != nil {
-                let (method, target) = (json.text("method"), json.text("target"))
-                self = .request(method: method, target: target, body: json.text("body"), undo: json["undo"]?.text)
+                let method = json.text("method")
+                let target = json.text("target")
+                self = .request(
+                    method: method,
+                    target: target,
+                    body: json.text("body"),
+                    undo: json["undo"]?.text
+                )
             } else {
                 self = .rule(try WireRule(json: json.json))
             }
-        } catch { preconditionFailure("failures.json: \(error)") }
+        } catch {
+            preconditionFailure("failures.json: \(error)")
+        }
     }
 }
 
@@ -196,5 +219,7 @@ final class GossipFlap {
     /// The event at which gossip stops or returns.
     var next: EventID?
 
-    init(of agent: Int) { self.agent = agent }
+    init(of agent: Int) {
+        self.agent = agent
+    }
 }

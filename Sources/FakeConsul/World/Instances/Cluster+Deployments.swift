@@ -4,20 +4,26 @@
 extension Cluster {
     /// Starts or removes instances of a service until there are this many.
     func scale(_ service: String, to count: Int) {
-        let all = instances.of(service), present = all.filter(\.exists)
+        let all = instances.of(service)
+        let present = all.filter(\.exists)
         for instance in present.dropFirst(count) {
             deregister(instance)
             instance.exists = false
             crash(instance)
         }
+
         let missing = count - present.count
         for instance in all.filter({ !$0.exists }).prefix(max(0, missing)) {
             instances.move(instance)
             start(instance)
         }
+
         guard count > all.count else { return }
+
         let settings = all.first?.settings ?? InstanceSettings(service)
-        for _ in all.count..<count { addInstance(of: settings) }
+        for _ in all.count..<count {
+            addInstance(of: settings)
+        }
     }
 
     /// Replaces instances one after the other, each by a new one with its name and another address. The next one
@@ -28,13 +34,17 @@ extension Cluster {
     ///   - replace: called before a new process starts, which no longer has the faults of the old one.
     ///   - done: called when all have been replaced.
     func deploy(
-        _ numbers: [Int], as plan: Fault.Deployment, isGoingOn: @escaping () -> Bool, replace: @escaping (Int) -> Void,
+        _ numbers: [Int],
+        as plan: Fault.Deployment,
+        isGoingOn: @escaping () -> Bool,
+        replace: @escaping (Int) -> Void,
         done: @escaping () -> Void
     ) {
         var waiting = numbers.compactMap { instances[$0] }[...]
         var left = waiting.count
         func next() {
             guard isGoingOn(), let instance = waiting.popFirst() else { return }
+
             let place = instance.location
             stop(instance, plan) { [unowned self] in
                 // Meanwhile, it may have been scaled away, or replaced by a newer deployment.
@@ -42,31 +52,54 @@ extension Cluster {
                     replace(instance.number)
                     crash(instance)
                     instances.move(instance)
-                    if !plan.tags.isEmpty { instance.tags = plan.tags }
+
+                    if !plan.tags.isEmpty {
+                        instance.tags = plan.tags
+                    }
+
                     register(instance)
                     start(instance, within: plan.startup)
                 }
+
                 awaitHealth(of: instance, while: isGoingOn) {
                     left -= 1
-                    if left == 0 { done() } else { next() }
+                    if left == 0 {
+                        done()
+                    } else {
+                        next()
+                    }
                 }
             }
         }
-        for _ in 0..<min(plan.parallel, left) { next() }
+
+        for _ in 0..<min(plan.parallel, left) {
+            next()
+        }
     }
 
     /// Ends an old instance: at once, or after it has deregistered and its last callers are gone.
-    private func stop(_ instance: Instance, _ plan: Fault.Deployment, then proceed: @escaping () -> Void) {
+    private func stop(
+        _ instance: Instance,
+        _ plan: Fault.Deployment,
+        then proceed: @escaping () -> Void
+    ) {
         guard plan.deregisters else { return proceed() }
         deregister(instance) { [unowned self] in machines.schedule(at: now + plan.drain, proceed) }
     }
 
     private func awaitHealth(
-        of instance: Instance, while isGoingOn: @escaping () -> Bool, then proceed: @escaping () -> Void
+        of instance: Instance,
+        while isGoingOn: @escaping () -> Bool,
+        then proceed: @escaping () -> Void
     ) {
         instance.obstacle = isGoingOn() && instance.exists ? obstacle(to: instance) : nil
-        if !isGoingOn() { return }
-        if instance.obstacle == nil { return proceed() }
+        if !isGoingOn() {
+            return
+        }
+        if instance.obstacle == nil {
+            return proceed()
+        }
+
         machines.schedule(at: now + .milliseconds(100)) { [unowned self] in
             awaitHealth(of: instance, while: isGoingOn, then: proceed)
         }
@@ -74,9 +107,15 @@ extension Cluster {
 
     /// Returns why an instance is not healthy, or nil if it is.
     private func obstacle(to instance: Instance) -> String? {
-        if links[instance.machine] != .running { return "\(instance.name), which does not answer" }
+        if links[instance.machine] != .running {
+            return "\(instance.name), which does not answer"
+        }
+
         let state = agents[instance.agent].local.state
-        if state.service(instance.name) == nil { return "\(instance.name), which is not registered" }
+        if state.service(instance.name) == nil {
+            return "\(instance.name), which is not registered"
+        }
+
         let failing = state.checks(ofService: instance.name).first { $0.status != .passing }
         return failing.map { "\(instance.name), whose check \($0.id) is \($0.status.name)" }
     }

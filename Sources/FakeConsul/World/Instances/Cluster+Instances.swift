@@ -5,40 +5,55 @@ extension Cluster {
     /// Adds the configured instances. They run and have registered, as if they had been there for long.
     func begin(_ groups: [InstanceSettings], at places: InstancePlaces) {
         instances.places = places
-        for group in groups { for _ in 0..<group.count { addInstance(of: group, isRunning: true) } }
+        for group in groups {
+            for _ in 0..<group.count {
+                addInstance(of: group, isRunning: true)
+            }
+        }
     }
 
     /// Adds an instance.
     ///
     /// - Parameter agent: the agent that registers it. By default, these are the client agents in turn, or the first
     ///   server if there are none.
-    @discardableResult func addInstance(of group: InstanceSettings, at agent: Int? = nil, isRunning: Bool = false)
-        -> Instance
-    {
-        let clients = agents.filter { !$0.identity.isServer && $0.identity.datacenter == agents[0].identity.datacenter }
+    @discardableResult
+    func addInstance(
+        of group: InstanceSettings,
+        at agent: Int? = nil,
+        isRunning: Bool = false
+    ) -> Instance {
+        let clients = agents.filter {
+            !$0.identity.isServer && $0.identity.datacenter == agents[0].identity.datacenter
+        }
         let agent = agent ?? (clients.isEmpty ? 0 : clients[instances.all.count % clients.count].number)
         let name = "\(group.service)-\(instances.of(group.service).count + 1)"
         let instance = instances.add(group, name: name, agent: agent, now: now)
         links[instance.machine] = .dead
+
         if isRunning {
             ready(instance)
             register(instance, status: "passing")
         } else {
             start(instance)
         }
+
         return instance
     }
 
     /// Starts an instance's process. It registers at once, as programs do, and answers a little later.
     func start(_ instance: Instance, within time: Duration? = nil) {
         guard links[instance.machine] == .dead, instance.start == nil else { return }
+
         instance.exists = true
         instance.start = machines.schedule(at: now + (time ?? instance.settings.startsIn)) { [unowned self] in
             ready(instance)
         }
         note(.process(agent: instance.number, .dead))
         let isKnown = agents[instance.agent].local.state.service(instance.name) != nil
-        if !isKnown || !instance.isRegistered { register(instance) }
+
+        if !isKnown || !instance.isRegistered {
+            register(instance)
+        }
     }
 
     private func ready(_ instance: Instance) {
@@ -46,20 +61,35 @@ extension Cluster {
         change(instance, to: .running)
         reportHealth(of: instance)
         effects.append(.acceptConnections(agent: instance.number))
-        if instance.faults.isFrozen { change(instance, to: .frozen) }
+
+        if instance.faults.isFrozen {
+            change(instance, to: .frozen)
+        }
     }
 
     /// Ends an instance's process like `kill -9`. Its service stays registered.
     func crash(_ instance: Instance) {
-        if let start = instance.start.take() { machines.cancel(start) }
+        if let start = instance.start.take() {
+            machines.cancel(start)
+        }
+
         guard links[instance.machine] != .dead || !instance.exists else { return }
+
         change(instance, to: .dead)
         machines.drop(instance.machine)
-        for id in requests.endWaits(at: instance.number) { drop(id) }
+
+        for id in requests.endWaits(at: instance.number) {
+            drop(id)
+        }
+
         effects.append(.refuseConnections(agent: instance.number))
     }
 
-    func freeze(_ instance: Instance) { if links[instance.machine] == .running { change(instance, to: .frozen) } }
+    func freeze(_ instance: Instance) {
+        if links[instance.machine] == .running {
+            change(instance, to: .frozen)
+        }
+    }
 
     func thaw(_ instance: Instance) {
         guard links[instance.machine] == .frozen else { return }
@@ -70,8 +100,12 @@ extension Cluster {
 
     /// Passes the instance's TTL checks while it runs, as programs do: twice in the shortest TTL.
     private func reportHealth(of instance: Instance) {
-        if let next = instance.nextReport.take() { machines.cancel(next) }
+        if let next = instance.nextReport.take() {
+            machines.cancel(next)
+        }
+
         guard let ttl = instance.ttl, links[instance.machine] == .running else { return }
+
         let agent = agents[instance.agent]
         if links[agent.machine] == .running, !agent.local.isHeld {
             withLocal(of: agent) { local in
@@ -80,14 +114,17 @@ extension Cluster {
                     try? local.updateTTL(check: check.id, status: .passing, output: "", at: now)
                 }
             }
+
             syncOnce(for: instance)
         }
+
         instance.nextReport = machines.schedule(at: now + ttl / 2) { [unowned self] in reportHealth(of: instance) }
     }
 
     private func change(_ instance: Instance, to condition: MachineCondition) {
         links[instance.machine] = condition
-        (instance.since, instance.calls) = (now, CallCount())
+        instance.since = now
+        instance.calls = CallCount()
         note(.process(agent: instance.number, condition))
         effects.append(.adjustConnections(instance: instance.number))
     }
@@ -106,20 +143,38 @@ extension Cluster {
             // While the agent was down, the instance may have been told to deregister.
             guard instance.isRegistered,
                 var definition = try? instance.settings.registration(
-                    id: instance.name, address: instance.address, port: instance.port, tags: instance.tags)
-            else { return }
+                    id: instance.name,
+                    address: instance.address,
+                    port: instance.port,
+                    tags: instance.tags
+                )
+            else {
+                return
+            }
+
             for index in definition.checks.indices where definition.checks[index].status.isEmpty {
                 definition.checks[index].status = status
             }
+
             var registration = ServiceRegistration(
-                service: definition.nodeService, checks: definition.checks, token: definition.token)
+                service: definition.nodeService,
+                checks: definition.checks,
+                token: definition.token
+            )
+
             registration.centralConfig = centralConfig(for: registration.service, at: agent)
             withLocal(of: agent) { local in
-                do throws(ConsulError) { try local.add(registration, at: now) } catch {
+                do throws(ConsulError) {
+                    try local.add(registration, at: now)
+                } catch {
                     local.log(
-                        .warn, "cannot register the instance", ["service": instance.name, "error": error.message])
+                        .warn,
+                        "cannot register the instance",
+                        ["service": instance.name, "error": error.message]
+                    )
                 }
             }
+
             syncOnce(for: instance)
             instance.ttl = definition.checks.map(\.ttl).filter { $0 > .zero }.min()
             reportHealth(of: instance)
@@ -142,16 +197,21 @@ extension Cluster {
     /// sync looks at every service, so one for each of a thousand instances would take very long.
     private func syncOnce(for instance: Instance) {
         guard instances.changedAgents.insert(instance.agent).inserted else { return }
+
         machines.schedule(at: now) { [unowned self] in
             instances.changedAgents.remove(instance.agent)
-            withAgent(of: instance) { [unowned self] agent in withLocal(of: agent) { $0.drainSignals(at: now) } }
+            withAgent(of: instance) { [unowned self] agent in
+                withLocal(of: agent) { $0.drainSignals(at: now) }
+            }
         }
     }
 
     /// Calls the closure once the instance's agent answers. Programs try again each second.
     private func withAgent(of instance: Instance, _ body: @escaping (Agent) -> Void) {
         let agent = agents[instance.agent]
-        if links[agent.machine] == .running, !agent.local.isHeld { return body(agent) }
+        if links[agent.machine] == .running, !agent.local.isHeld {
+            return body(agent)
+        }
         let pause = agent.local.isHeld ? Duration.milliseconds(10) : .seconds(1)
         machines.schedule(at: now + pause) { [unowned self] in withAgent(of: instance, body) }
     }

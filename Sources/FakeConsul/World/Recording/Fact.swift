@@ -51,7 +51,11 @@ indirect enum Fact {
     }
 
     /// A request to the simulation with a JSON body.
-    static func control(_ method: String, _ target: String, _ write: (inout JSONWriter) -> Void = { _ in }) -> Fact? {
+    static func control(
+        _ method: String,
+        _ target: String,
+        _ write: (inout JSONWriter) -> Void = { _ in }
+    ) -> Fact? {
         var json = JSONWriter()
         write(&json)
         let request = Request(method: method, target: target, headers: [], body: json.bytes)
@@ -62,73 +66,126 @@ indirect enum Fact {
 extension Fact: BinaryCodable {
     func write(to writer: inout BinaryWriter) {
         switch self {
-        case .request(let request, let id, let agent): writer.choice(0, request, id, agent)
+        case .request(let request, let id, let agent):
+            writer.choice(0, request, id, agent)
         case .dns(let packet, let id, let agent, let isTCP, let client):
             writer.choice(1, packet, id, agent, isTCP, client)
-        case .resolverAnswer(let number, let answer): writer.choice(2, number, answer)
-        case .probe(let id, let result): writer.choice(3, id.number, result.status, result.output)
-        case .command(let id, .output(let bytes)): writer.choice(4, id.number, bytes)
-        case .command(let id, .exit(let status)): writer.choice(5, id.number, Int(status))
-        case .command(let id, .failed(let reason)): writer.choice(6, id.number, reason)
-        case .relay(let id, nil): writer.choice(7, id)
-        case .relay(let id, let answer?): writer.choice(8, id, answer.status.code, answer.headers, answer.body)
-        case .fetched(let agent, let request, let result): writer.choice(30, agent, request, result)
-        case .hangUp(let id): writer.choice(9, id)
-        case .heartbeats(nil): writer.choice(10)
-        case .heartbeats(let heartbeats?): writer.choice(11, heartbeats.clients, heartbeats.dead)
-        case .reload(let agent, let record, let files): writer.choice(12, agent, record, files)
-        case .file(let bytes): writer.choice(13, bytes)
-        case .effects: writer.choice(14)
-        case .end(let reason): writer.choice(15, reason)
-        case .reported(let number, let failure): writer.choice(16, number, failure)
-        case .joined(let process, let agents): writer.choice(17, process, agents)
-        case .ended(let process): writer.choice(18, process)
-        case .leaving(let process): writer.choice(19, process)
-        case .hung(let process, let isOver): writer.choice(20, process, isOver)
-        case .missed(let location, let client): writer.choice(21, location, client)
-        case .checkpoint(let saved): writer.choice(22, saved)
-        case .terminating(let process): writer.choice(23, process)
+        case .resolverAnswer(let number, let answer):
+            writer.choice(2, number, answer)
+        case .probe(let id, let result):
+            writer.choice(3, id.number, result.status, result.output)
+        case .command(let id, .output(let bytes)):
+            writer.choice(4, id.number, bytes)
+        case .command(let id, .exit(let status)):
+            writer.choice(5, id.number, Int(status))
+        case .command(let id, .failed(let reason)):
+            writer.choice(6, id.number, reason)
+        case .relay(let id, nil):
+            writer.choice(7, id)
+        case .relay(let id, let answer?):
+            writer.choice(8, id, answer.status.code, answer.headers, answer.body)
+        case .fetched(let agent, let request, let result):
+            writer.choice(30, agent, request, result)
+        case .hangUp(let id):
+            writer.choice(9, id)
+        case .heartbeats(nil):
+            writer.choice(10)
+        case .heartbeats(let heartbeats?):
+            writer.choice(11, heartbeats.clients, heartbeats.dead)
+        case .reload(let agent, let record, let files):
+            writer.choice(12, agent, record, files)
+        case .file(let bytes):
+            writer.choice(13, bytes)
+        case .effects:
+            writer.choice(14)
+        case .end(let reason):
+            writer.choice(15, reason)
+        case .reported(let number, let failure):
+            writer.choice(16, number, failure)
+        case .joined(let process, let agents):
+            writer.choice(17, process, agents)
+        case .ended(let process):
+            writer.choice(18, process)
+        case .leaving(let process):
+            writer.choice(19, process)
+        case .hung(let process, let isOver):
+            writer.choice(20, process, isOver)
+        case .missed(let location, let client):
+            writer.choice(21, location, client)
+        case .checkpoint(let saved):
+            writer.choice(22, saved)
+        case .terminating(let process):
+            writer.choice(23, process)
         }
     }
 
     init(from reader: inout BinaryReader) throws(FormatError) {
         switch try reader.byte() {
-        case 0: self = .request(try reader.value(), try reader.value(), agent: try reader.value())
+        case 0:
+            self = .request(try reader.value(), try reader.value(), agent: try reader.value())
         case 1:
             self = .dns(
-                try reader.value(), try reader.value(), agent: try reader.value(), isTCP: try reader.value(),
-                client: try reader.value())
-        case 2: self = .resolverAnswer(try reader.value(), try reader.value())
+                try reader.value(),
+                try reader.value(),
+                agent: try reader.value(),
+                isTCP: try reader.value(),
+                client: try reader.value()
+            )
+        case 2:
+            self = .resolverAnswer(try reader.value(), try reader.value())
         case 3:
             let id = ProbeID(try reader.value())
             self = .probe(id, ProbeResult(status: try reader.value(), output: try reader.value()))
-        case 4: self = .command(CommandID(number: try reader.value()), .output(try reader.value()))
+        case 4:
+            self = .command(CommandID(number: try reader.value()), .output(try reader.value()))
         case 5:
             let id = CommandID(number: try reader.value())
             self = .command(id, .exit(Int32(truncatingIfNeeded: try reader.value(Int.self))))
-        case 6: self = .command(CommandID(number: try reader.value()), .failed(try reader.value()))
-        case 7: self = .relay(try reader.value(), nil)
+        case 6:
+            self = .command(CommandID(number: try reader.value()), .failed(try reader.value()))
+        case 7:
+            self = .relay(try reader.value(), nil)
         case 8:
             let id = try reader.value(RequestID.self)
             let status = HTTPStatus(try reader.value())
-            self = .relay(id, Response(status: status, headers: try reader.value(), body: try reader.value()))
-        case 30: self = .fetched(agent: try reader.value(), try reader.value(), try reader.value())
-        case 9: self = .hangUp(try reader.value())
-        case 10: self = .heartbeats(nil)
-        case 11: self = .heartbeats(Heartbeats(clients: try reader.value(), dead: try reader.value()))
-        case 12: self = .reload(agent: try reader.value(), try reader.value(), try reader.value())
-        case 13: self = .file(try reader.value())
-        case 14: self = .effects
-        case 15: self = .end(try reader.value())
-        case 16: self = .reported(try reader.value(), try reader.value())
-        case 17: self = .joined(process: try reader.value(), try reader.value())
-        case 18: self = .ended(process: try reader.value())
-        case 19: self = .leaving(process: try reader.value())
-        case 20: self = .hung(process: try reader.value(), isOver: try reader.value())
-        case 21: self = .missed(try reader.value(), client: try reader.value())
-        case 22: self = .checkpoint(try reader.value())
-        case 23: self = .terminating(process: try reader.value())
-        case let kind: throw reader.broken("unknown kind \(kind) of fact")
+            self = .relay(
+                id,
+                Response(status: status, headers: try reader.value(), body: try reader.value())
+            )
+        case 30:
+            self = .fetched(agent: try reader.value(), try reader.value(), try reader.value())
+        case 9:
+            self = .hangUp(try reader.value())
+        case 10:
+            self = .heartbeats(nil)
+        case 11:
+            self = .heartbeats(Heartbeats(clients: try reader.value(), dead: try reader.value()))
+        case 12:
+            self = .reload(agent: try reader.value(), try reader.value(), try reader.value())
+        case 13:
+            self = .file(try reader.value())
+        case 14:
+            self = .effects
+        case 15:
+            self = .end(try reader.value())
+        case 16:
+            self = .reported(try reader.value(), try reader.value())
+        case 17:
+            self = .joined(process: try reader.value(), try reader.value())
+        case 18:
+            self = .ended(process: try reader.value())
+        case 19:
+            self = .leaving(process: try reader.value())
+        case 20:
+            self = .hung(process: try reader.value(), isOver: try reader.value())
+        case 21:
+            self = .missed(try reader.value(), client: try reader.value())
+        case 22:
+            self = .checkpoint(try reader.value())
+        case 23:
+            self = .terminating(process: try reader.value())
+        case let kind:
+            throw reader.broken("unknown kind \(kind) of fact")
         }
     }
 }
@@ -136,39 +193,69 @@ extension Fact: BinaryCodable {
 extension Heartbeats.Clients: BinaryCodable {}
 
 extension RequestID: BinaryCodable {
-    func write(to writer: inout BinaryWriter) { writer.values(Int(slot), serial) }
+    func write(to writer: inout BinaryWriter) {
+        writer.values(Int(slot), serial)
+    }
 
     /// The serial gets a high bit, so that recorded requests and those after a replay never have the same ID.
     init(from reader: inout BinaryReader) throws(FormatError) {
-        self.init(slot: Int32(truncatingIfNeeded: try reader.value(Int.self)), serial: try reader.value() | 1 << 61)
+        self.init(
+            slot: Int32(truncatingIfNeeded: try reader.value(Int.self)),
+            serial: try reader.value() | 1 << 61
+        )
     }
 }
 
 extension HTTPHeaders: BinaryCodable {
-    func write(to writer: inout BinaryWriter) { writer.array(fields) { $0.values($1.name.name, $1.value) } }
+    func write(to writer: inout BinaryWriter) {
+        writer.array(fields) { $0.values($1.name.name, $1.value) }
+    }
 
     init(from reader: inout BinaryReader) throws(FormatError) {
         self.init(
             try reader.array { (reader) throws(FormatError) in
                 (name: HTTPHeader(try reader.value()), value: try reader.value())
-            })
+            }
+        )
     }
 }
 
 extension Request: BinaryCodable {
     func write(to writer: inout BinaryWriter) {
-        writer.values(method.name, rawPath, path, rawQuery, headers, body, remoteAddress, declaredLength, bodyFault)
+        writer.values(
+            method.name,
+            rawPath,
+            path,
+            rawQuery,
+            headers,
+            body,
+            remoteAddress,
+            declaredLength,
+            bodyFault
+        )
     }
 
     init(from reader: inout BinaryReader) throws(FormatError) {
         let method = HTTPMethod(try reader.value())
         let (rawPath, path, rawQuery): (String, [UInt8], String) = (
-            try reader.value(), try reader.value(), try reader.value()
+            try reader.value(),
+            try reader.value(),
+            try reader.value()
         )
+
         self.init(
-            method: method, rawPath: rawPath, path: path, rawQuery: rawQuery, query: .parse(rawQuery),
-            headers: try reader.value(), body: try reader.value(), remoteAddress: try reader.value(),
-            declaredLength: try reader.value(), bodyFault: try reader.value())
+            method: method,
+            rawPath: rawPath,
+            path: path,
+            rawQuery: rawQuery,
+            query: .parse(rawQuery),
+            headers: try reader.value(),
+            body: try reader.value(),
+            remoteAddress: try reader.value(),
+            declaredLength: try reader.value(),
+            bodyFault: try reader.value()
+        )
+
         userAgent = headers[.userAgent] ?? ""
     }
 }
@@ -177,11 +264,15 @@ extension BodyFault: BinaryCodable {
     private static let all =
         [.declaredTooLong, .tooLong, .endedEarly] + ChunkedDecoder.Failure.allCases.map(BodyFault.malformedChunks)
 
-    func write(to writer: inout BinaryWriter) { writer.value(Self.all.firstIndex(of: self) ?? 0) }
+    func write(to writer: inout BinaryWriter) {
+        writer.value(Self.all.firstIndex(of: self) ?? 0)
+    }
 
     init(from reader: inout BinaryReader) throws(FormatError) {
         let number = try reader.value(Int.self)
-        guard Self.all.indices.contains(number) else { throw reader.broken("unknown kind \(number) of body") }
+        guard Self.all.indices.contains(number) else {
+            throw reader.broken("unknown kind \(number) of body")
+        }
         self = Self.all[number]
     }
 }

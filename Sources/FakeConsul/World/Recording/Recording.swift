@@ -30,33 +30,48 @@ package struct Recording {
             throw SettingError(
                 isOther
                     ? "the recording was made by another version of fake-consul, in another format"
-                    : "this is not a recording of fake-consul")
+                    : "this is not a recording of fake-consul"
+            )
         }
+
         var start: WorldOrigin?
         var facts = facts
         do throws(FormatError) {
             _ = try LogFrames.read(bytes, from: Self.mark.count) { (record, _) throws(FormatError) in
                 var reader = BinaryReader(record)
-                if start == nil { start = try reader.value(WorldOrigin.self) }
+                if start == nil {
+                    start = try reader.value(WorldOrigin.self)
+                }
+
                 while !reader.isAtEnd {
                     let pause = Duration.nanoseconds(Int64(clamping: try reader.uint()))
                     let time = (facts.last?.time ?? start?.now ?? Instant(nanoseconds: 0)) + pause
                     facts.append((time, try reader.fixed(), try reader.value()))
                 }
             }
+
             guard let start else { throw FormatError("it ends before its first fact") }
             origin = start
-        } catch { throw Self.damage(error) }
+        } catch {
+            throw Self.damage(error)
+        }
+
         self.facts = facts
     }
 
     package func agents() throws(SettingError) -> [Testbed.Agent] {
         try plans().map {
-            Testbed.Agent(name: $0.name, datacenter: $0.identity.datacenter, isServer: $0.identity.isServer)
+            Testbed.Agent(
+                name: $0.name,
+                datacenter: $0.identity.datacenter,
+                isServer: $0.identity.isServer
+            )
         }
     }
 
-    private func plans() throws(SettingError) -> [AgentPlan] { try origin.plan().world.agents + joinedPlans() }
+    private func plans() throws(SettingError) -> [AgentPlan] {
+        try origin.plan().world.agents + joinedPlans()
+    }
 
     /// The plans of agents in processes of their own, in the order in which they joined, without their data.
     func joinedPlans() throws(SettingError) -> [AgentPlan] {
@@ -64,16 +79,29 @@ package struct Recording {
         for var record in joined {
             record.data = AgentData()
             let plan: AgentPlan
-            do throws(FormatError) { plan = try record.plan() } catch { throw Self.damage(error) }
-            if !plans.contains(where: { $0.identity.isSameNode(as: plan.identity) }) { plans.append(plan) }
+            do throws(FormatError) {
+                plan = try record.plan()
+            } catch {
+                throw Self.damage(error)
+            }
+
+            if !plans.contains(where: { $0.identity.isSameNode(as: plan.identity) }) {
+                plans.append(plan)
+            }
         }
+
         return plans
     }
 
     private var joined: [AgentRecord] {
         facts.flatMap { (_, _, fact) -> [AgentRecord] in
-            if case .joined(_, let agents) = fact { return agents }
-            if case .checkpoint(let saved?) = fact { return saved.agents.map(\.record) }
+            if case .joined(_, let agents) = fact {
+                return agents
+            }
+            if case .checkpoint(let saved?) = fact {
+                return saved.agents.map(\.record)
+            }
+
             return []
         }
     }
@@ -87,13 +115,19 @@ package struct Recording {
 
     /// The Consul release that the agents began with, except for those in `agent_versions`.
     package func release() throws(SettingError) -> ConsulRelease {
-        do { return try firstConfiguration.load().simulation.release } catch { throw Self.damage(error) }
+        do {
+            return try firstConfiguration.load().simulation.release
+        } catch {
+            throw Self.damage(error)
+        }
     }
 
     /// The settings of all flags and configuration files, in the first process if there are several.
     package var settings: JSONValue { firstConfiguration.settings }
 
-    private var firstConfiguration: ConfigurationRecord { joined.first?.configuration ?? origin.configuration }
+    private var firstConfiguration: ConfigurationRecord {
+        joined.first?.configuration ?? origin.configuration
+    }
 
     static func damage(_ error: FormatError) -> SettingError {
         SettingError("the recording is damaged: \(error.message)")
@@ -102,9 +136,14 @@ package struct Recording {
     package var requests: [Request] {
         facts.compactMap { time, _, fact in
             guard case .request(let request, _, let agent) = fact else { return nil }
+
             return Request(
-                time: time - origin.now, agent: agent, method: request.method.name, target: request.target,
-                body: request.body)
+                time: time - origin.now,
+                agent: agent,
+                method: request.method.name,
+                target: request.target,
+                body: request.body
+            )
         }
     }
 }
@@ -141,6 +180,7 @@ final class Recorder {
         mask = target.keepsTokens ? nil : TokenMask()
         let origin = WorldOrigin(plan, now: cluster.now)
         let masked = mask?.masked(origin) ?? origin
+
         // Set this after masking the origin, because the servers already know its tokens.
         mask?.isDrawn = { [unowned self] secret in
             self.cluster.serverAgents.contains { $0.server?.store.acl.token(secret: secret) != nil }
@@ -149,15 +189,22 @@ final class Recorder {
     }
 
     func note(_ fact: @autoclosure () -> Fact) {
-        if hasEnded { return }
+        if hasEnded {
+            return
+        }
+
         if size + batch.bytes.count >= target.limit {
             let reason = "it has reached its size limit of \(target.limit >> 20) MiB"
             end(because: reason)
             return warn(reason)
         }
+
         let fact = fact()
         add(mask?.masked(fact) ?? fact)
-        if batch.bytes.count >= Self.batchSize { flush() }
+
+        if batch.bytes.count >= Self.batchSize {
+            flush()
+        }
     }
 
     private func add(_ fact: Fact) {
@@ -168,13 +215,17 @@ final class Recorder {
     }
 
     func flush() {
-        if batch.bytes.isEmpty || hasEnded { return }
+        if batch.bytes.isEmpty || hasEnded {
+            return
+        }
         write(batch.bytes)
         batch = BinaryWriter()
     }
 
     func end(because reason: String = "the simulation was stopped") {
-        if hasEnded { return }
+        if hasEnded {
+            return
+        }
         add(.end(reason))
         flush()
         hasEnded = true
@@ -191,6 +242,10 @@ final class Recorder {
 
     private func warn(_ reason: String) {
         guard let agent = cluster.agents.first else { return }
-        cluster.log(.warn, AgentLog.Line("agent", "The recording ends here", ["reason": reason]), of: agent)
+        cluster.log(
+            .warn,
+            AgentLog.Line("agent", "The recording ends here", ["reason": reason]),
+            of: agent
+        )
     }
 }

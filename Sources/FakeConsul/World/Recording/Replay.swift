@@ -35,18 +35,24 @@ package final class Replay {
 
     /// The virtual time since the start of the recording.
     package var elapsed: Duration { world.cluster.now - recording.origin.now }
+
     /// A description with the seed and the agents.
     package var summary: String {
         "seed \(recording.origin.seed), agents " + agents.map(\.name).joined(separator: ", ")
     }
+
     /// The plan of the world as it is now. Other processes may bring more agents later.
     var plan: WorldPlan {
         WorldPlan(
-            agents: Array(agents.prefix(world.cluster.agents.count)), seed: recording.origin.seed,
-            places: recording.origin.places)
+            agents: Array(agents.prefix(world.cluster.agents.count)),
+            seed: recording.origin.seed,
+            places: recording.origin.places
+        )
     }
+
     package var traceHash: String { world.cluster.trace.hash }
     package var eventCount: Int { world.cluster.trace.recorded }
+
     /// The latest events, oldest first: each with the time since the start, then as `fake-consul sim trace` shows it.
     package func events(last count: Int) -> [String] {
         let before = recording.origin.now - world.cluster.machines.startedAt
@@ -61,7 +67,9 @@ package final class Replay {
     /// The reason why the recording ends; nil before its end.
     package var ending: String? {
         guard position == recording.facts.count else { return nil }
-        if case .end(let reason)? = recording.facts.last?.fact { return reason }
+        if case .end(let reason)? = recording.facts.last?.fact {
+            return reason
+        }
         return "the recorded process was killed, or still runs"
     }
 
@@ -72,35 +80,59 @@ package final class Replay {
     /// - Throws: `SettingError` if the recording is damaged.
     package func step(upTo limit: Duration? = nil) throws(SettingError) -> Bool {
         guard position < recording.facts.count else { return false }
+
         let (time, hash, fact) = recording.facts[position]
         let end = limit.map { min(time, recording.origin.now + $0) } ?? time
         if let event = world.cluster.machines.nextDeadline, event <= end {
             pace += 1
-            if pace > Self.maxEventsPerFact { throw Recording.damage(FormatError("nothing happens for too long")) }
+            if pace > Self.maxEventsPerFact {
+                throw Recording.damage(FormatError("nothing happens for too long"))
+            }
             world.cluster.advance(to: event)
             return true
         }
+
         world.cluster.advance(to: end)
-        if end < time { return false }
-        if world.cluster.trace.value != hash, difference == nil { difference = describeDifference() }
+        if end < time {
+            return false
+        }
+        if world.cluster.trace.value != hash, difference == nil {
+            difference = describeDifference()
+        }
+
         position += 1
         pace = 0
-        do throws(FormatError) { try apply(prepare(fact)) } catch { throw Recording.damage(error) }
+
+        do throws(FormatError) {
+            try apply(prepare(fact))
+        } catch {
+            throw Recording.damage(error)
+        }
+
         return true
     }
 
     private func describeDifference() -> String {
         let version = recording.origin.version
         let words = "\(GoDuration.format(elapsed)) after the start, at request \(requestCount + 1)"
-        if version == ProjectVersion.number { return words }
+        if version == ProjectVersion.number {
+            return words
+        }
         return words + ". Fake-consul \(version) made the recording, and this is \(ProjectVersion.number)"
     }
 
     private func apply(_ fact: Fact) throws(FormatError) {
-        let isCall = if case .request(_, _, let agent?) = fact { world.cluster.instances[agent] != nil } else { false }
+        let isCall =
+            if case .request(_, _, let agent?) = fact {
+                world.cluster.instances[agent] != nil
+            } else {
+                false
+            }
+
         if let agent = fact.recipient, !isCall, !world.cluster.agents.indices.contains(agent) {
             throw FormatError("there is no agent \(agent)")
         }
+
         switch fact {
         case .request(_, let id, _):
             requestCount += 1
@@ -110,20 +142,26 @@ package final class Replay {
         case .dns:
             requestCount += 1
             try world.take(fact)
-        case .heartbeats(let heartbeats?): world.startHeartbeats(heartbeats)
-        case .heartbeats(nil): world.stopHeartbeats()
+        case .heartbeats(let heartbeats?):
+            world.startHeartbeats(heartbeats)
+        case .heartbeats(nil):
+            world.stopHeartbeats()
         case .reload(let agent, let record?, let files):
             let common = try record.load()
             let own = cluster.map { $0.configuration(of: $0.members[agent], from: common) }
             world.reload(agent, with: own ?? common, files)
-        case .effects: takeEffects()
-        default: try world.take(fact)
+        case .effects:
+            takeEffects()
+        default:
+            try world.take(fact)
         }
     }
 
     func takeEffects() {
         for effect in world.takeEffects() {
-            if case .respond(let id, let response) = effect { answered(id, response) }
+            if case .respond(let id, let response) = effect {
+                answered(id, response)
+            }
             onEffect(effect)
         }
     }

@@ -9,7 +9,10 @@ struct TokenMask {
     var isDrawn: (String) -> Bool = { _ in false }
 
     private mutating func standIn(for secret: String) -> String {
-        if let known = standIns[secret] { return known }
+        if let known = standIns[secret] {
+            return known
+        }
+
         var standIn = secret
         let isPublic = secret.isEmpty || secret == ACLToken.anonymousSecret || ACLUUID.isReserved(secret)
         if !isPublic, !isDrawn(secret) {
@@ -17,18 +20,23 @@ struct TokenMask {
             let number = hexadecimal(UInt64(standIns.count + 1)).suffix(12)
             standIn = UUIDText.isValid(secret) ? "746f6b65-6e00-4000-8000-\(number)" : "token-\(number)"
         }
+
         standIns[secret] = standIn
         return standIn
     }
 
     mutating func masked(_ fact: Fact) -> Fact {
         switch fact {
-        case .request(let request, let id, let agent): .request(masked(request), id, agent: agent)
+        case .request(let request, let id, let agent):
+            .request(masked(request), id, agent: agent)
         case .reload(let agent, let record, let files):
             .reload(agent: agent, record.map { masked($0) }, files.map { masked($0) })
-        case .joined(let process, let agents): .joined(process: process, agents.map { masked($0) })
-        case .checkpoint(let saved): .checkpoint(saved.map { masked($0) })
-        case .fetched: fact
+        case .joined(let process, let agents):
+            .joined(process: process, agents.map { masked($0) })
+        case .checkpoint(let saved):
+            .checkpoint(saved.map { masked($0) })
+        case .fetched:
+            fact
         case .dns, .resolverAnswer, .probe, .command, .relay, .hangUp, .reported, .heartbeats, .file, .ended, .hung,
             .leaving, .terminating, .missed, .effects, .end:
             fact
@@ -49,9 +57,11 @@ struct TokenMask {
             let tokens = JSONValue.reading(agent.tokens).map { masked($0, isSecret: true).orderedJSON }
             saved.agents[place].tokens = Array((tokens ?? "").utf8)
         }
+
         for (place, query) in saved.queries.enumerated() {
             saved.queries[place].request = query.request.map { masked($0) }
         }
+
         return saved
     }
 
@@ -65,16 +75,25 @@ struct TokenMask {
     private mutating func masked(_ data: AgentData) -> AgentData {
         var data = data
         data.files = masked(data.files)
+
         // Another process may have sent data that nobody can read.
-        do throws(FormatError) { try data.replaceSecrets { standIn(for: $0) } } catch { return AgentData() }
+        do throws(FormatError) {
+            try data.replaceSecrets { standIn(for: $0) }
+        } catch {
+            return AgentData()
+        }
+
         return data
     }
 
     private mutating func masked(_ files: LocalFiles) -> LocalFiles {
         var files = files
         for folder in LocalFile.Folder.allCases where folder != .serf {
-            for (name, content) in files[folder].pairs { files[folder][name] = masked(content) }
+            for (name, content) in files[folder].pairs {
+                files[folder][name] = masked(content)
+            }
         }
+
         return files
     }
 
@@ -86,24 +105,37 @@ struct TokenMask {
 
     private mutating func masked(_ request: Request) -> Request {
         var request = request
-        if let token = request.headers[.consulToken] { request.headers[.consulToken] = standIn(for: token) }
+        if let token = request.headers[.consulToken] {
+            request.headers[.consulToken] = standIn(for: token)
+        }
         if request.headers[.authorization] != nil {
             request.headers[.authorization] = request.bearerToken.map { "Bearer " + standIn(for: $0) }
         }
+
         if request.query.isMalformed {
             // The broken escape keeps the query malformed.
             request.rawQuery = Redaction.query(request.rawQuery) + "&%"
         } else if request.query.has("token") {
-            let pairs = request.query.pairs.map { ($0.name, $0.name == "token" ? standIn(for: $0.value) : $0.value) }
+            let pairs = request.query.pairs.map {
+                ($0.name, $0.name == "token" ? standIn(for: $0.value) : $0.value)
+            }
             request.rawQuery = QueryParameters(pairs: pairs).encoded
         }
+
         let path = Redaction.path(request.rawPath)
-        if path != request.rawPath { (request.rawPath, request.path) = (path, Array(path.utf8)) }
+        if path != request.rawPath {
+            request.rawPath = path
+            request.path = Array(path.utf8)
+        }
+
         // These bodies are the clients' own data.
         if !["/v1/kv/", "/v1/snapshot", "/v1/event/"].contains(where: { request.path.starts(with: $0.utf8) }) {
-            if request.declaredLength == request.body.count { request.declaredLength = nil }
+            if request.declaredLength == request.body.count {
+                request.declaredLength = nil
+            }
             request.body = masked(request.body)
         }
+
         return request
     }
 
@@ -117,18 +149,28 @@ struct TokenMask {
 
     private mutating func masked(_ value: JSONValue, isSecret: Bool = false) -> JSONValue {
         switch value {
-        case .string(let text) where isSecret: .string(standIn(for: text))
-        case .array(let elements): .array(elements.map { masked($0, isSecret: isSecret) })
+        case .string(let text) where isSecret:
+            .string(standIn(for: text))
+        case .array(let elements):
+            .array(elements.map { masked($0, isSecret: isSecret) })
         case .object(let members):
-            .object(members.map { ($0.name, masked($0.value, isSecret: isSecret || Self.namesSecret($0.name))) })
-        default: value
+            .object(
+                members.map {
+                    ($0.name, masked($0.value, isSecret: isSecret || Self.namesSecret($0.name)))
+                }
+            )
+        default:
+            value
         }
     }
 
     /// Returns true if a field holds tokens: `Token`, `SecretID`, `X-Consul-Token`, `acl.tokens`, `acl_master_token`.
     /// The bearer token of a login is signed, so a stand-in would be refused.
     private static func namesSecret(_ name: String) -> Bool {
-        let plain = String(decoding: name.utf8.filter { !"_-".utf8.contains($0) }.map(\.lowercasedASCII), as: UTF8.self)
+        let plain = String(
+            decoding: name.utf8.filter { !"_-".utf8.contains($0) }.map(\.lowercasedASCII),
+            as: UTF8.self
+        )
         return ["tokens", "secretid", "bootstrapsecret"].contains(plain)
             || plain.hasSuffix("token") && plain != "bearertoken"
     }

@@ -28,36 +28,57 @@ struct WorldOrigin: BinaryRecord {
     }
 
     func plan() throws(SettingError) -> (world: WorldPlan, cluster: ClusterPlan?) {
-        if nodeIDs.isEmpty { return (WorldPlan(agents: [], seed: seed, meetsProcesses: true), nil) }
+        if nodeIDs.isEmpty {
+            return (WorldPlan(agents: [], seed: seed, meetsProcesses: true), nil)
+        }
+
         let configuration: AgentConfiguration
-        do throws(FormatError) { configuration = try self.configuration.load() } catch { throw Recording.damage(error) }
+        do throws(FormatError) {
+            configuration = try self.configuration.load()
+        } catch {
+            throw Recording.damage(error)
+        }
+
         let cluster = ClusterPlan(configuration, seed: seed)
         guard cluster.members.count == nodeIDs.count, data.count == nodeIDs.count else {
             throw Recording.damage(FormatError("\(nodeIDs.count) node IDs for \(cluster.members.count) agents"))
         }
-        guard places.isValid else { throw Recording.damage(FormatError("impossible addresses of instances")) }
+        guard places.isValid else {
+            throw Recording.damage(FormatError("impossible addresses of instances"))
+        }
+
         var plan = WorldPlan(configuration, seed: seed, nodeIDs: nodeIDs)
-        (plan.startsCold, plan.meetsProcesses, plan.places) = (startsCold, meetsProcesses, places)
+        plan.startsCold = startsCold
+        plan.meetsProcesses = meetsProcesses
+        plan.places = places
+
         do throws(FormatError) {
             for index in plan.agents.indices {
                 plan.agents[index].registrations = data[index].files
                 guard isDurable, plan.agents[index].identity.isServer else { continue }
                 plan.agents[index].durable = try data[index].durable()
             }
-        } catch { throw Recording.damage(error) }
+        } catch {
+            throw Recording.damage(error)
+        }
+
         return (plan, cluster)
     }
 }
 
 extension WorldOrigin {
     init(_ plan: WorldPlan, now: Instant) {
-        if let agent = plan.agents.first { configuration = ConfigurationRecord(agent.configuration) }
+        if let agent = plan.agents.first {
+            configuration = ConfigurationRecord(agent.configuration)
+        }
+
         nodeIDs = plan.agents.map(\.identity.nodeID)
         data = plan.agents.map { AgentData($0.durable, $0.registrations) }
         seed = plan.seed
         startsCold = plan.startsCold
         isDurable = plan.agents.contains { $0.durable != nil }
-        (meetsProcesses, places) = (plan.meetsProcesses, plan.places)
+        meetsProcesses = plan.meetsProcesses
+        places = plan.places
         self.now = now
     }
 }
@@ -83,13 +104,19 @@ struct ConfigurationRecord: BinaryRecord {
         let inputs = AgentConfiguration.Inputs(
             flags: isDevMode ? .development() : AgentFlags(),
             files: [ConfigurationSource(name: "recording", format: .json, text: settings.json)],
-            facts: ConfigurationFacts(hostName: hostName, interfaces: interfaces))
+            facts: ConfigurationFacts(hostName: hostName, interfaces: interfaces)
+        )
+
         do throws(FormatError) {
             var configuration = try AgentConfiguration.load(inputs).configuration
             configuration.tls.certificateEnd = certificateEnd
-            if let release { configuration.run(as: release) }
+            if let release {
+                configuration.run(as: release)
+            }
             return configuration
-        } catch { throw FormatError("its configuration is invalid: \(error.message)") }
+        } catch {
+            throw FormatError("its configuration is invalid: \(error.message)")
+        }
     }
 }
 
@@ -106,7 +133,9 @@ extension ConfigurationRecord {
 }
 
 extension InterfaceAddress: BinaryCodable {
-    func write(to writer: inout BinaryWriter) { writer.values(interface, network.description, flags.rawValue) }
+    func write(to writer: inout BinaryWriter) {
+        writer.values(interface, network.description, flags.rawValue)
+    }
 
     init(from reader: inout BinaryReader) throws(FormatError) {
         let interface = try reader.value(String.self)
@@ -121,12 +150,16 @@ struct AgentData: BinaryRecord {
     private(set) var log: [[UInt8]] = []
     var files = LocalFiles()
 
-    mutating func fields(_ io: inout some BinaryFields) { io(&snapshot, &log, &files) }
+    mutating func fields(_ io: inout some BinaryFields) {
+        io(&snapshot, &log, &files)
+    }
 
     /// The server's part; empty if there is none.
     func durable() throws(FormatError) -> DurableState {
         var state = try DurableStateBuilder(snapshot: snapshot)
-        for record in log { try state.add(record) }
+        for record in log {
+            try state.add(record)
+        }
         return try state.finish()
     }
 
@@ -137,14 +170,23 @@ struct AgentData: BinaryRecord {
             copy.state.acl.replaceSecrets(standIn)
             snapshot = copy.binaryForm
         }
+
         for place in log.indices {
             guard case .entry(let entry) = try DurableRecord(binaryForm: log[place]),
                 case .command(.acl(let command)) = entry.kind
-            else { continue }
+            else {
+                continue
+            }
+
             let kind = LogEntry<Command>.Kind.command(.acl(command.replacingSecrets(standIn)))
             log[place] =
                 DurableRecord.entry(
-                    LogEntry(index: entry.index, term: entry.term, proposedAt: entry.proposedAt, kind: kind)
+                    LogEntry(
+                        index: entry.index,
+                        term: entry.term,
+                        proposedAt: entry.proposedAt,
+                        kind: kind
+                    )
                 ).binaryForm
         }
     }
@@ -154,22 +196,29 @@ extension AgentData {
     init(_ state: DurableState?, _ files: LocalFiles) {
         self.files = files
         guard let state, !state.isEmpty else { return }
+
         let raft = state.raft
         if let mark = raft.log.snapshot, let copy = state.state {
             snapshot = DurableSnapshot(mark: mark, state: copy).binaryForm
         }
+
         log = raft.records(after: raft.log.snapshotIndex)
     }
 
     /// The data that a new process of the agent would find.
     init(_ agent: Agent) {
-        self.init(agent.server.map { DurableState(raft: $0.raft.durable, state: $0.snapshotState) }, agent.disk)
+        self.init(
+            agent.server.map { DurableState(raft: $0.raft.durable, state: $0.snapshotState) },
+            agent.disk
+        )
     }
 }
 
 extension LocalFiles: BinaryCodable {
     func write(to writer: inout BinaryWriter) {
-        let all = LocalFile.Folder.allCases.flatMap { folder in self[folder].pairs.map { (folder, $0.key, $0.value) } }
+        let all = LocalFile.Folder.allCases.flatMap { folder in
+            self[folder].pairs.map { (folder, $0.key, $0.value) }
+        }
         writer.array(all) { $0.values($1.0, $1.1, $1.2) }
     }
 
@@ -179,7 +228,10 @@ extension LocalFiles: BinaryCodable {
             let folder: LocalFile.Folder = try reader.value()
             return (folder: folder, name: try reader.value(String.self), content: try reader.bytes())
         }
-        for file in files { self[file.folder][file.name] = file.content }
+
+        for file in files {
+            self[file.folder][file.name] = file.content
+        }
     }
 }
 
@@ -191,7 +243,10 @@ extension ACLTables {
     fileprivate mutating func replaceSecrets(_ standIn: (String) -> String) {
         serverManagementToken = standIn(serverManagementToken)
         var masked = RecordTable<ACLToken>()
-        for token in tokens.all { masked.restore(token.replacingSecret(standIn)) }
+        for token in tokens.all {
+            masked.restore(token.replacingSecret(standIn))
+        }
+
         masked.index = tokens.index
         tokens = masked
     }

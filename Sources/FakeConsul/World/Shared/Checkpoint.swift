@@ -117,7 +117,9 @@ struct MemberCheckpoint: BinaryRecord {
     var hasLeft = false
     var views: [Int: View] = [:]
 
-    mutating func fields(_ io: inout some BinaryFields) { io(&circle, &hasLeft, &views) }
+    mutating func fields(_ io: inout some BinaryFields) {
+        io(&circle, &hasLeft, &views)
+    }
 }
 
 extension GossipPool {
@@ -127,18 +129,24 @@ extension GossipPool {
         for one in participants {
             let isSettled = one.condition == .dead || one.knowsCircle && !one.isLeaving && !one.hasLeft
             guard isSettled, one.entry == nil, !one.isRefused else { return nil }
+
             var member = MemberCheckpoint(circle: one.circle, hasLeft: one.hasLeft)
             for (subject, view) in one.views {
                 var saved = MemberCheckpoint.View(status: view.status, since: view.since)
                 if let step = view.step {
                     guard case .suspicion(let from, let observers) = step.cause else { return nil }
-                    (saved.next, saved.due) = (step.status, step.due)
-                    (saved.suspectedFrom, saved.observers) = (from, observers)
+                    saved.next = step.status
+                    saved.due = step.due
+                    saved.suspectedFrom = from
+                    saved.observers = observers
                 }
+
                 member.views[subject] = saved
             }
+
             members.append(member)
         }
+
         return members
     }
 
@@ -146,13 +154,17 @@ extension GossipPool {
     mutating func resume(_ members: [MemberCheckpoint], at now: Instant) {
         circles = [:]
         for member in participants.indices where isKnown(member) {
-            let saved = members.dropFirst(member).first ?? MemberCheckpoint(), circle = saved.circle ?? member
+            let saved = members.dropFirst(member).first ?? MemberCheckpoint()
+            let circle = saved.circle ?? member
             forgetAll(of: member)
-            (participants[member].circle, participants[member].hasLeft) = (circle, saved.hasLeft)
+            participants[member].circle = circle
+            participants[member].hasLeft = saved.hasLeft
             participants[member].knowsCircle = participants[member].condition == .running
             circles[circle, default: Circle(members: [], followed: [])].merge(
-                Circle(members: [member], followed: [member]))
+                Circle(members: [member], followed: [member])
+            )
         }
+
         for (member, saved) in members.enumerated() where isKnown(member) {
             for (subject, view) in saved.views.sorted(by: { $0.key < $1.key }) where isKnown(subject) {
                 set(view.status, of: subject, seenBy: member, at: view.since)
@@ -161,6 +173,7 @@ extension GossipPool {
                 schedule(view.next, of: subject, seenBy: member, at: due, because: cause, now: view.since)
             }
         }
+
         formComponents()
         _ = takeNews()
     }
@@ -170,7 +183,9 @@ extension Member.Status: BinaryCodable {}
 extension KeyringFile: BinaryCodable {}
 
 extension UserEvent: BinaryRecord {
-    init() { self.init(name: "") }
+    init() {
+        self.init(name: "")
+    }
 
     mutating func fields(_ io: inout some BinaryFields) {
         io(&id, &name, &payload)

@@ -36,8 +36,12 @@ struct CommonOrder {
     var savedAt = Instant(nanoseconds: 0)
 
     private static let timings = RaftTimings(
-        heartbeatTimeout: .milliseconds(600), electionTimeout: .milliseconds(200),
-        leaderLeaseTimeout: .milliseconds(300), commitTimeout: .milliseconds(1), trailingLogs: 512)
+        heartbeatTimeout: .milliseconds(600),
+        electionTimeout: .milliseconds(200),
+        leaderLeaseTimeout: .milliseconds(300),
+        commitTimeout: .milliseconds(1),
+        trailingLogs: 512
+    )
 
     init(_ name: String, random: SeededRandom) {
         raft = RaftNode(id: ServerID(name), timings: Self.timings, random: random.fork("raft"))
@@ -47,13 +51,21 @@ struct CommonOrder {
     var processes: [PeerHello] { members.values.map(\.hello).sorted { $0.name < $1.name } }
 
     /// The names of the processes that decide about the common order.
-    var voters: [String] { raft.membership.latest.servers.filter { $0.suffrage == .voter }.map(\.id.name) }
+    var voters: [String] {
+        raft.membership.latest.servers.filter { $0.suffrage == .voter }.map(\.id.name)
+    }
 
-    mutating func keep(_ new: OrderSnapshot) { if new.index > snapshot?.index ?? 0 { snapshot = new } }
+    mutating func keep(_ new: OrderSnapshot) {
+        if new.index > snapshot?.index ?? 0 {
+            snapshot = new
+        }
+    }
 
     mutating func set(_ timer: RaftTimer, at deadline: Instant?) {
         timers.removeAll { $0.timer == timer }
-        if let deadline { timers.append((timer, deadline)) }
+        if let deadline {
+            timers.append((timer, deadline))
+        }
     }
 }
 

@@ -45,19 +45,38 @@ extension RaftMessage: BinaryCodable where Command: BinaryCodable {
         switch self {
         case .appendEntries(let append):
             writer.choice(
-                0, append.term, append.sequence, append.isHeartbeat, append.previousIndex, append.previousTerm,
-                append.entries, append.commitIndex)
+                0,
+                append.term,
+                append.sequence,
+                append.isHeartbeat,
+                append.previousIndex,
+                append.previousTerm,
+                append.entries,
+                append.commitIndex
+            )
         case .appendReply(let reply):
             writer.choice(
-                1, reply.term, reply.sequence, reply.isHeartbeat, reply.isAccepted, reply.index, reply.lastIndex,
-                reply.commitIndex)
+                1,
+                reply.term,
+                reply.sequence,
+                reply.isHeartbeat,
+                reply.isAccepted,
+                reply.index,
+                reply.lastIndex,
+                reply.commitIndex
+            )
         case .requestVote(let vote):
             writer.choice(2, vote.term, vote.lastIndex, vote.lastTerm, vote.isTransfer, vote.isPreVote)
-        case .voteReply(let reply): writer.choice(3, reply.term, reply.isGranted, reply.isPreVote)
-        case .installSnapshot(let install): writer.choice(4, install.term, install.sequence, install.mark)
-        case .snapshotReply(let reply): writer.choice(5, reply.term, reply.sequence, reply.isInstalled, reply.index)
-        case .timeoutNow(let term): writer.choice(6, term)
-        case .timeoutNowReply(let term): writer.choice(7, term)
+        case .voteReply(let reply):
+            writer.choice(3, reply.term, reply.isGranted, reply.isPreVote)
+        case .installSnapshot(let install):
+            writer.choice(4, install.term, install.sequence, install.mark)
+        case .snapshotReply(let reply):
+            writer.choice(5, reply.term, reply.sequence, reply.isInstalled, reply.index)
+        case .timeoutNow(let term):
+            writer.choice(6, term)
+        case .timeoutNowReply(let term):
+            writer.choice(7, term)
         }
     }
 
@@ -66,34 +85,68 @@ extension RaftMessage: BinaryCodable where Command: BinaryCodable {
         case 0:
             self = .appendEntries(
                 AppendEntries(
-                    term: try reader.value(), sequence: try reader.value(), isHeartbeat: try reader.value(),
-                    previousIndex: try reader.value(), previousTerm: try reader.value(), entries: try reader.value(),
-                    commitIndex: try reader.value()))
+                    term: try reader.value(),
+                    sequence: try reader.value(),
+                    isHeartbeat: try reader.value(),
+                    previousIndex: try reader.value(),
+                    previousTerm: try reader.value(),
+                    entries: try reader.value(),
+                    commitIndex: try reader.value()
+                )
+            )
         case 1:
             self = .appendReply(
                 AppendReply(
-                    term: try reader.value(), sequence: try reader.value(), isHeartbeat: try reader.value(),
-                    isAccepted: try reader.value(), index: try reader.value(), lastIndex: try reader.value(),
-                    commitIndex: try reader.value()))
+                    term: try reader.value(),
+                    sequence: try reader.value(),
+                    isHeartbeat: try reader.value(),
+                    isAccepted: try reader.value(),
+                    index: try reader.value(),
+                    lastIndex: try reader.value(),
+                    commitIndex: try reader.value()
+                )
+            )
         case 2:
             self = .requestVote(
                 VoteRequest(
-                    term: try reader.value(), lastIndex: try reader.value(), lastTerm: try reader.value(),
-                    isTransfer: try reader.value(), isPreVote: try reader.value()))
+                    term: try reader.value(),
+                    lastIndex: try reader.value(),
+                    lastTerm: try reader.value(),
+                    isTransfer: try reader.value(),
+                    isPreVote: try reader.value()
+                )
+            )
         case 3:
             self = .voteReply(
-                VoteReply(term: try reader.value(), isGranted: try reader.value(), isPreVote: try reader.value()))
+                VoteReply(
+                    term: try reader.value(),
+                    isGranted: try reader.value(),
+                    isPreVote: try reader.value()
+                )
+            )
         case 4:
             self = .installSnapshot(
-                InstallSnapshot(term: try reader.value(), sequence: try reader.value(), mark: try reader.value()))
+                InstallSnapshot(
+                    term: try reader.value(),
+                    sequence: try reader.value(),
+                    mark: try reader.value()
+                )
+            )
         case 5:
             self = .snapshotReply(
                 SnapshotReply(
-                    term: try reader.value(), sequence: try reader.value(), isInstalled: try reader.value(),
-                    index: try reader.value()))
-        case 6: self = .timeoutNow(term: try reader.value())
-        case 7: self = .timeoutNowReply(term: try reader.value())
-        case let kind: throw reader.broken("unknown kind \(kind) of Raft message")
+                    term: try reader.value(),
+                    sequence: try reader.value(),
+                    isInstalled: try reader.value(),
+                    index: try reader.value()
+                )
+            )
+        case 6:
+            self = .timeoutNow(term: try reader.value())
+        case 7:
+            self = .timeoutNowReply(term: try reader.value())
+        case let kind:
+            throw reader.broken("unknown kind \(kind) of Raft message")
         }
     }
 }
@@ -175,7 +228,11 @@ struct AgentRecord: BinaryRecord {
         plan.identity.listeners = listeners
         plan.identity.nameClaim = nameClaim
         plan.registrations = data.files
-        if plan.identity.isServer { plan.durable = try data.durable() }
+
+        if plan.identity.isServer {
+            plan.durable = try data.durable()
+        }
+
         return plan
     }
 }

@@ -42,17 +42,27 @@ extension SharedEvent: BinaryCodable {
     // MARK: Requests
 
     /// The client's request that this process has received, if the event is one.
-    var client: RequestID? { if case .fact(.request(_, let id, _)) = self { id.withoutMark } else { nil } }
+    var client: RequestID? {
+        if case .fact(.request(_, let id, _)) = self {
+            id.withoutMark
+        } else {
+            nil
+        }
+    }
 
     /// Returns the event with a process's mark in the ID of its request.
     func marked(_ mark: UInt64) -> SharedEvent {
         switch self {
-        case .fact(.request(let request, let id, let agent)): .fact(.request(request, id.marked(mark), agent: agent))
+        case .fact(.request(let request, let id, let agent)):
+            .fact(.request(request, id.marked(mark), agent: agent))
         case .fact(.dns(let packet, let id, let agent, let isTCP, let client)):
             .fact(.dns(packet, id.marked(mark), agent: agent, isTCP: isTCP, client: client))
-        case .fact(.hangUp(let id)): .fact(.hangUp(id.marked(mark)))
-        case .fact(.relay(let id, let answer)): .fact(.relay(id.marked(mark), answer))
-        default: self
+        case .fact(.hangUp(let id)):
+            .fact(.hangUp(id.marked(mark)))
+        case .fact(.relay(let id, let answer)):
+            .fact(.relay(id.marked(mark), answer))
+        default:
+            self
         }
     }
 }
@@ -66,8 +76,15 @@ extension RequestID {
 
     /// 0 for a request that only this process knows.
     var mark: UInt64 { serial >> Self.place & Self.room }
-    var withoutMark: RequestID { RequestID(slot: slot, serial: serial & ~(Self.room << Self.place | Self.readBit)) }
-    func isMarked(_ other: UInt64?) -> Bool { other.map { mark == $0 & Self.room } ?? false }
+
+    var withoutMark: RequestID {
+        RequestID(slot: slot, serial: serial & ~(Self.room << Self.place | Self.readBit))
+    }
+
+    func isMarked(_ other: UInt64?) -> Bool {
+        other.map { mark == $0 & Self.room } ?? false
+    }
+
     fileprivate func marked(_ mark: UInt64) -> RequestID {
         RequestID(slot: slot, serial: serial | (mark & Self.room) << Self.place)
     }

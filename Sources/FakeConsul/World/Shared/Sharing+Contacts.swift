@@ -3,16 +3,29 @@
 /// Connections to other processes, and who moves to whose world.
 extension Sharing {
     /// Returns the latest connection to a process.
-    func contact(_ name: String) -> Contact? { contacts.last { $0.hello?.name == name } }
+    func contact(_ name: String) -> Contact? {
+        contacts.last { $0.hello?.name == name }
+    }
 
     /// The process at the other end of a connection, once it has introduced itself.
-    func hello(over link: LinkID) -> PeerHello? { contacts.first { $0.id == link }?.hello }
+    func hello(over link: LinkID) -> PeerHello? {
+        contacts.first { $0.id == link }?.hello
+    }
 
     /// Opens a connection to a known process, unless there is one.
     mutating func connect(to process: PeerHello) {
         let isKnown = contacts.contains { ($0.hello?.name ?? $0.expected) == process.name }
-        let isPlanned = effects.contains { if case .connect(process) = $0 { true } else { false } }
-        if !isKnown, !isPlanned, process.address != own.address, !isReplaced(process) { emit(.connect(to: process)) }
+        let isPlanned = effects.contains {
+            if case .connect(process) = $0 {
+                true
+            } else {
+                false
+            }
+        }
+
+        if !isKnown, !isPlanned, process.address != own.address, !isReplaced(process) {
+            emit(.connect(to: process))
+        }
     }
 
     mutating func close(_ link: LinkID) {
@@ -22,20 +35,37 @@ extension Sharing {
 
     mutating func lost(_ link: LinkID) {
         guard let position = contacts.firstIndex(where: { $0.id == link }) else { return }
+
         let contact = contacts.remove(at: position)
-        guard let name = contact.hello?.name ?? contact.expected, self.contact(name) == nil else { return }
+        guard let name = contact.hello?.name ?? contact.expected,
+            self.contact(name) == nil
+        else {
+            return
+        }
+
         failures[name, default: 0] += 1
         failAnswers(of: name)
+
         // A second connection shows at once whether the process has ended.
-        if case .member = phase, failures[name, default: 0] <= 2 { emit(.review) }
-        if order.raft.leader?.name == name { tell { $0.leaderEnded() } }
+        if case .member = phase, failures[name, default: 0] <= 2 {
+            emit(.review)
+        }
+        if order.raft.leader?.name == name {
+            tell { $0.leaderEnded() }
+        }
     }
 
     /// Returns true if nobody listens at a process's address any more, if only its successor does, which knows nothing
     /// yet, or if it has moved to another world.
     func hasEnded(_ process: PeerHello) -> Bool {
-        if isReplaced(process) { return true }
-        guard let present = contact(process.name)?.hello else { return failures[process.name, default: 0] >= 2 }
+        if isReplaced(process) {
+            return true
+        }
+
+        guard let present = contact(process.name)?.hello else {
+            return failures[process.name, default: 0] >= 2
+        }
+
         return present.start > process.start || present.since != own.since
     }
 
@@ -50,30 +80,44 @@ extension Sharing {
     mutating func introduce(_ position: Int) {
         contacts[position].toldWorld = own.since
         var hello = own
+
         // Others must not move to this process while it has no working world.
         switch phase {
         case .entering, .cutOff: hello.company = 0
         case .alone, .member, .returning: break
         }
+
         emit(.introduce(hello, over: contacts[position].id))
     }
 
     /// Tells the others of this process's new world, so that all agree on who moves to whom.
     mutating func introduceAgain() {
-        for position in contacts.indices where contacts[position].hello != nil { introduce(position) }
+        for position in contacts.indices where contacts[position].hello != nil {
+            introduce(position)
+        }
     }
 
     mutating func received(_ message: PeerMessage, over link: LinkID) {
         guard let position = contacts.firstIndex(where: { $0.id == link }) else { return }
+
         switch (message, contacts[position].hello) {
-        case (.hello(let hello), _): met(hello, position)
+        case (.hello(let hello), _):
+            met(hello, position)
         case (.refusal(let reason), _):
             emit(.refused(nil, reason, over: link))
             close(link)
-        case (_, nil): close(link)
-        case (.proposal(let entry), let sender?): received(entry, from: sender, over: link)
-        case (.raft(let message), let sender?): if sender.since == own.since { received(message, from: sender) }
-        case (.snapshot(let snapshot), let sender?): if sender.since == own.since { order.keep(snapshot) }
+        case (_, nil):
+            close(link)
+        case (.proposal(let entry), let sender?):
+            received(entry, from: sender, over: link)
+        case (.raft(let message), let sender?):
+            if sender.since == own.since {
+                received(message, from: sender)
+            }
+        case (.snapshot(let snapshot), let sender?):
+            if sender.since == own.since {
+                order.keep(snapshot)
+            }
         case (.stored(let event), let sender?):
             guard sender.since == own.since else { return }
             answers.stored[sender.name] = event
@@ -87,11 +131,17 @@ extension Sharing {
             emit(.send(.refusal(reason), over: link))
             return emit(.refused(other, reason, over: link))
         }
+
         let former = contacts[position].hello
-        (contacts[position].hello, contacts[position].sentSnapshot) = (other, 0)
+        contacts[position].hello = other
+        contacts[position].sentSnapshot = 0
         failures[other.name] = nil
+
         // This process may have moved to another world since it introduced itself.
-        if contacts[position].toldWorld != own.since { introduce(position) }
+        if contacts[position].toldWorld != own.since {
+            introduce(position)
+        }
+
         if case .entering(let way) = phase, way.guide?.name == other.name, other.company > 0 {
             if other.since != own.since {
                 // The guide has moved to another world, with another order.
@@ -103,13 +153,18 @@ extension Sharing {
                 askForPlace()
             }
         }
+
         if other.since == own.since, former?.start != other.start || former?.since != other.since {
             // The process may have started anew, so its copy of the order is empty. If most copies are, nothing can be
             // added before they are filled.
             tell { $0.restartReplication(to: ServerID(other.name)) }
         }
+
         // Reports from the time without a connection are lost, and clients may wait for them.
-        if let event = answers.stored[own.name] { emit(.send(.stored(event), over: link)) }
+        if let event = answers.stored[own.name] {
+            emit(.send(.stored(event), over: link))
+        }
+
         mustCompareWorlds = true
     }
 
@@ -121,9 +176,12 @@ extension Sharing {
         if other.version != own.version {
             return "\(other.nodeName) runs fake-consul \(other.version), and \(own.nodeName) runs \(own.version)"
         }
+
         let isSameDatacenter = other.datacenter == own.datacenter
         // The other process knows the purpose, and compares the keys unless the clusters are only peered.
-        if expected != nil, !isSameDatacenter { return nil }
+        if expected != nil, !isSameDatacenter {
+            return nil
+        }
         if other.purpose != .peering, other.key != own.key {
             return "\(other.nodeName) and \(own.nodeName) have different 'encrypt' keys"
         }
@@ -133,6 +191,7 @@ extension Sharing {
         if other.purpose == .peering, isSameDatacenter {
             return "processes can only peer clusters with different datacenter names, and both are '\(own.datacenter)'"
         }
+
         return nil
     }
 
@@ -143,14 +202,26 @@ extension Sharing {
     mutating func compareWorlds() {
         mustCompareWorlds = false
         var present = own
-        if case .cutOff = phase { present.company = 0 }
+        if case .cutOff = phase {
+            present.company = 0
+        }
+
         let better = contacts.last { contact in
             contact.hello.map { $0.since != own.since && $0.outranks(present) } ?? false
         }
         guard let better, let other = better.hello else { return }
-        (own.company, own.since) = (min(other.company, 1 << 32) + 1, other.since)
-        if other.purpose == .wan { own.federation = other.datacenter }
-        for old in contacts where old.hello != nil && old.id != better.id { close(old.id) }
+
+        own.company = min(other.company, 1 << 32) + 1
+        own.since = other.since
+
+        if other.purpose == .wan {
+            own.federation = other.datacenter
+        }
+
+        for old in contacts where old.hello != nil && old.id != better.id {
+            close(old.id)
+        }
+
         leaveWorld(guide: other)
         introduceAgain()
         askForPlace()

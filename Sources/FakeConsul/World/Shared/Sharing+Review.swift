@@ -17,37 +17,57 @@ extension Sharing {
     private static let longestWay = Duration.seconds(10)
 
     mutating func review(_ processes: [String: ProcessState]) {
-        if now - reviewedAt > Self.hangTime { wokeAt = now }
+        if now - reviewedAt > Self.hangTime {
+            wokeAt = now
+        }
+
         reviewedAt = now
         for contact in contacts where contact.hello == nil && now - contact.openedAt > Self.longestWay {
             emit(.close(contact.id))
             lost(contact.id)
         }
+
         failLateRequests()
         switch phase {
         case .alone, .returning: break
         case .entering(let way): review(way)
         case .member, .cutOff: reviewLeadership(processes)
         }
+
         reviewOthers(processes)
         // Events come after the news of processes that have ended, because they may concern these.
         guard let first = outbox.items.first else { return }
-        if outbox.isDue || now - max(first.since, outbox.lastRetry) > Self.retryInterval { submitAgain() }
+
+        if outbox.isDue || now - max(first.since, outbox.lastRetry) > Self.retryInterval {
+            submitAgain()
+        }
     }
 
     private mutating func reviewOthers(_ processes: [String: ProcessState]) {
         guard case .member = phase else { return }
         // An election must not wait for new connections.
-        for name in order.voters where name != own.name { order.members[name].map { connect(to: $0.hello) } }
+        for name in order.voters where name != own.name {
+            order.members[name].map { connect(to: $0.hello) }
+        }
+
         guard leads else { return }
+
         reviewSize()
         // The last leading process may have taken this one for hung.
-        if processes[own.name]?.isHung == true { append(.fact(.hung(process: own.name, isOver: true))) }
+        if processes[own.name]?.isHung == true {
+            append(.fact(.hung(process: own.name, isOver: true)))
+        }
+
         for process in order.processes where process.name != own.name {
             // The world may not know a process yet that has just joined.
-            if let state = processes[process.name] { review(process, state) }
+            if let state = processes[process.name] {
+                review(process, state)
+            }
         }
-        if processes[own.name]?.isRetired == true { handOverLeadership(processes) }
+
+        if processes[own.name]?.isRetired == true {
+            handOverLeadership(processes)
+        }
     }
 
     /// Lets another process lead, which then takes this one's vote away.
@@ -63,7 +83,10 @@ extension Sharing {
     private mutating func failLateRequests() {
         let limit = now - Self.patience
         let late = outbox.items.filter { $0.since < limit && $0.event.client != nil }.map(\.number)
-        for item in outbox.items where late.contains(item.number) { item.event.client.map { emit(.fail($0)) } }
+        for item in outbox.items where late.contains(item.number) {
+            item.event.client.map { emit(.fail($0)) }
+        }
+
         outbox.items.removeAll { late.contains($0.number) }
         while let first = answers.waiting.first, first.since < limit {
             answers.waiting.removeFirst()
@@ -72,40 +95,62 @@ extension Sharing {
     }
 
     private mutating func review(_ way: Entry) {
-        if now - way.since > Self.patience { emit(.failWaiting) }
-        if now - way.lastRequest > Self.retryInterval { askForPlace() }
+        if now - way.since > Self.patience {
+            emit(.failWaiting)
+        }
+        if now - way.lastRequest > Self.retryInterval {
+            askForPlace()
+        }
+
         guard !leads else { return }
+
         if let guide = way.guide, order.raft.leader == nil {
             if let present = contact(guide.name)?.hello {
                 // The guide has no world, either.
-                if present.company == 0, now - way.since > Self.retryInterval { return comeBack() }
+                if present.company == 0, now - way.since > Self.retryInterval {
+                    return comeBack()
+                }
             } else {
-                if hasEnded(guide) { return comeBack() }
+                if hasEnded(guide) {
+                    return comeBack()
+                }
                 connect(to: guide)
             }
         }
-        if now - way.lastNews > Self.longestWay { comeBack() }
+
+        if now - way.lastNews > Self.longestWay {
+            comeBack()
+        }
     }
 
     /// Starts a world again with the agents that this process wanted to bring into another one.
     private mutating func comeBack() {
-        (own.company, own.since) = (1, now)
+        own.company = 1
+        own.since = now
         found()
         introduceAgain()
     }
 
     private mutating func reviewLeadership(_ processes: [String: ProcessState]) {
         guard let since = order.leaderlessSince else { return }
-        for process in order.processes where process.name != own.name { connect(to: process) }
+
+        for process in order.processes where process.name != own.name {
+            connect(to: process)
+        }
+
         if mustTakeOver, now - since > Self.mourning {
             goOnAlone(processes)
         } else if case .member(let mark) = phase, now - since > Self.loneliness {
             failAnswers()
             phase = .cutOff(mark: mark)
             emit(.leaveOthers)
+
             // The others may have taken this process for hung.
             let events = [.fact(.hung(process: own.name, isOver: true))] + outbox.items.map(\.event)
-            for event in events { emit(.apply(event, at: worldTime, index: order.applied)) }
+            for event in events {
+                emit(.apply(event, at: worldTime, index: order.applied))
+            }
+
             outbox.items = []
             introduceAgain()
             mustCompareWorlds = true
@@ -122,8 +167,13 @@ extension Sharing {
         let remaining = voters.filter { name in
             name == own.name || order.members[name].map { !hasEnded($0.hello) } ?? false
         }
-        if remaining.allSatisfy({ $0 == own.name }) { return true }
+
+        if remaining.allSatisfy({ $0 == own.name }) {
+            return true
+        }
+
         guard remaining.count <= voters.count / 2, remaining.min() == own.name else { return false }
+
         return remaining.contains { name in
             let datacenter = order.members[name]?.hello.datacenter
             let local = voters.filter { order.members[$0]?.hello.datacenter == datacenter }
@@ -138,12 +188,16 @@ extension Sharing {
         failAnswers()
         tell { [own] in $0.recoverAlone(address: own.name) }
         append(.continued(since: now))
+
         for process in order.processes where process.name != own.name {
             // A client agent decides nothing, so it can keep its memory until its process follows.
             let isConnected = contact(process.name)?.hello?.launchedAt == process.launchedAt
-            if isConnected, processes[process.name]?.hasServer == false { continue }
+            if isConnected, processes[process.name]?.hasServer == false {
+                continue
+            }
             append(.fact(.ended(process: process.name)))
         }
+
         // Some may have been in the order already, and take effect with it.
         outbox.items = waiting.filter { $0.number > lastNumber }
         submitAgain()
@@ -151,19 +205,33 @@ extension Sharing {
 
     /// Keeps the Raft group equal to the processes of the world, and tells the world of those that have ended.
     private mutating func review(_ process: PeerHello, _ state: ProcessState) {
-        let id = ServerID(process.name), isThere = contact(process.name) != nil
+        let id = ServerID(process.name)
+        let isThere = contact(process.name) != nil
         let hasLeft = !isThere && state.hasLeft
         if order.raft.canChangeMembership, let change = membershipChange(for: process, state) {
             tell { _ = try? $0.changeMembership(change) }
         }
+
         // After a hang of this process, the others' answers may still wait in their connections.
-        if let position = order.raft.position(of: id), isThere, state.isRunning, now - wokeAt >= Self.reviewInterval {
+        if let position = order.raft.position(of: id),
+            isThere,
+            state.isRunning,
+            now - wokeAt >= Self.reviewInterval
+        {
             let isSilent = now - order.raft.followers[position].lastContact > Self.hangTime
-            if isSilent != state.isHung { append(.fact(.hung(process: process.name, isOver: !isSilent))) }
+            if isSilent != state.isHung {
+                append(.fact(.hung(process: process.name, isOver: !isSilent)))
+            }
         }
-        if isThere || hasLeft { return }
+
+        if isThere || hasLeft {
+            return
+        }
+
         connect(to: process)
-        if state.isRunning, hasEnded(process) { append(.fact(.ended(process: process.name))) }
+        if state.isRunning, hasEnded(process) {
+            append(.fact(.ended(process: process.name)))
+        }
     }
 
     /// Returns the change that the Raft group needs for a process, if any. The name serves as the address, because
@@ -174,12 +242,17 @@ extension Sharing {
         guard contact(process.name) != nil else {
             return member != nil && (state.hasLeft || isReplaced(process)) ? .remove(id) : nil
         }
+
         let mayVote = state.hasServer && !state.isRetired
         guard let member else {
             return mayVote ? .addVoter(id, address: process.name) : .addNonvoter(id, address: process.name)
         }
+
         // Processes that leave give up their votes in time, so that the others keep a quorum.
-        if member.suffrage == .voter { return state.isRetired ? .demoteVoter(id) : nil }
+        if member.suffrage == .voter {
+            return state.isRetired ? .demoteVoter(id) : nil
+        }
+
         return mayVote && state.isRunning ? .addVoter(id, address: process.name) : nil
     }
 
@@ -193,6 +266,7 @@ extension Sharing {
             let isAcknowledged =
                 answer.leader.map { $0 == own.name || answers.stored[$0, default: 0] >= answer.event } ?? true
             let isStored = isAcknowledged && count > voters.count / 2
+
             if case .member = phase, !voters.isEmpty, !isStored {
                 answers.waiting.append(answer)
             } else {

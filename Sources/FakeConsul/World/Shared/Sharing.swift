@@ -84,29 +84,42 @@ struct Sharing {
 
     /// Handles a fact. The effects must be carried out in order.
     mutating func handle(_ fact: SharingFact, at now: Instant, worldTime: Instant) -> [SharingEffect] {
-        (self.now, self.worldTime) = (now, worldTime)
+        self.now = now
+        self.worldTime = worldTime
+
         switch fact {
         case .opened(let link, let expected):
             contacts.append(Contact(id: link, openedAt: now, expected: expected))
             introduce(contacts.count - 1)
-        case .received(let message, let link): received(message, over: link)
-        case .closed(let link): lost(link)
-        case .timePassed: fireTimers()
+        case .received(let message, let link):
+            received(message, over: link)
+        case .closed(let link):
+            lost(link)
+        case .timePassed:
+            fireTimers()
         case .reviewed(let processes):
             // A process that has hung itself must not lead any more when it judges the others' silence.
             fireTimers()
             review(processes)
-        case .proposed(let event): propose(event)
+        case .proposed(let event):
+            propose(event)
         case .worldIsDue:
             order.isTimeUnderWay = leads
             append(.time)
-        case .hasNewerData: rejoin()
+        case .hasNewerData:
+            rejoin()
         // Later events come from a world that this process is about to leave.
-        case .changedData(let event): if event <= order.applied { answers.lastChange = event }
-        case .saved(let snapshot): saved(snapshot)
+        case .changedData(let event):
+            if event <= order.applied {
+                answers.lastChange = event
+            }
+        case .saved(let snapshot):
+            saved(snapshot)
         case .storedData:
             answers.stored[own.name] = order.applied
-            for contact in contacts where contact.hello != nil { emit(.send(.stored(order.applied), over: contact.id)) }
+            for contact in contacts where contact.hello != nil {
+                emit(.send(.stored(order.applied), over: contact.id))
+            }
             releaseAnswers()
         case .answered(let id, let event, let leader):
             // If there is no leader now, the answer comes from the last one.
@@ -114,25 +127,50 @@ struct Sharing {
             answers.lastLeader = leader
             let change = answers.lastChange
             answers.waiting.append(
-                StoredAnswers.Waiting(id: id, event: event, change: change, leader: leader, since: now))
+                StoredAnswers.Waiting(id: id, event: event, change: change, leader: leader, since: now)
+            )
+
             // The answer may be older than the end of the leader's process, or of most others.
-            if let leader, contact(leader) == nil, failures[leader] != nil { failAnswers(of: leader) }
-            if event < answers.aloneSince { failAnswers() }
+            if let leader, contact(leader) == nil, failures[leader] != nil {
+                failAnswers(of: leader)
+            }
+            if event < answers.aloneSince {
+                failAnswers()
+            }
+
             releaseAnswers()
         }
-        if mustCompareWorlds { compareWorlds() }
+
+        if mustCompareWorlds {
+            compareWorlds()
+        }
+
         return effects.takeAll()
     }
 
-    mutating func emit(_ effect: SharingEffect) { effects.append(effect) }
+    mutating func emit(_ effect: SharingEffect) {
+        effects.append(effect)
+    }
 
     // MARK: State for the shell
 
     /// True if there is a common order, so that events take effect only as a part of it.
-    var isShared: Bool { if case .alone = phase { false } else { true } }
+    var isShared: Bool {
+        if case .alone = phase {
+            false
+        } else {
+            true
+        }
+    }
 
     /// True while the agents of this process have no place in a world.
-    var isEntering: Bool { if case .entering = phase { true } else { false } }
+    var isEntering: Bool {
+        if case .entering = phase {
+            true
+        } else {
+            false
+        }
+    }
 
     /// Tells the requests of this process from those of others; nil if it is not in a shared world.
     var mark: UInt64? {
@@ -147,7 +185,11 @@ struct Sharing {
 
     /// True if the process must report that it has stored the latest changes of its agents' data.
     var mustReportStorage: Bool {
-        if case .member = phase { answers.lastChange > answers.stored[own.name, default: 0] } else { false }
+        if case .member = phase {
+            answers.lastChange > answers.stored[own.name, default: 0]
+        } else {
+            false
+        }
     }
 
     /// The next time at which `timePassed` is due.
@@ -169,7 +211,8 @@ struct Sharing {
     mutating func leaveWorld(guide: PeerHello?) {
         phase = .entering(Entry(guide: guide, since: now, lastRequest: now, lastNews: now))
         own.start = now
-        (outbox, answers) = (Outbox(), StoredAnswers())
+        outbox = Outbox()
+        answers = StoredAnswers()
         random = random.fork("next")
         order = CommonOrder(own.name, random: random)
         emit(.leaveWorld)

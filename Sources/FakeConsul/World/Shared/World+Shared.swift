@@ -6,14 +6,20 @@ extension World {
         let share = share.take()
         defer { self.share = share }
         cluster.advance(to: max(time, cluster.now))
+
         switch event {
-        case .world, .reset, .time, .checkpoint: break
-        case .continued: endLeaderships(of: cluster.agents[...])
+        case .world, .reset, .time, .checkpoint:
+            break
+        case .continued:
+            endLeaderships(of: cluster.agents[...])
         case .fact(let fact):
             // Another process may send anything.
-            if let agent = fact.recipient, !cluster.agents.indices.contains(agent) { break }
+            if let agent = fact.recipient, !cluster.agents.indices.contains(agent) {
+                break
+            }
             try take(fact)
         }
+
         // Clients do not wait for calls between agents, as in a world of one process.
         cluster.settleRequests(upTo: time + Cluster.longestLead)
     }
@@ -21,16 +27,28 @@ extension World {
     /// Ends leaderships when the world is no longer the only one with its past. Elsewhere, the same leaders may still
     /// add entries, and no other entries may ever have the same term and place.
     func endLeaderships(of agents: ArraySlice<Agent>) {
-        for agent in agents { cluster.tell(agent) { if $0.isLeader { $0.stepDown() } } }
+        for agent in agents {
+            cluster.tell(agent) {
+                if $0.isLeader {
+                    $0.stepDown()
+                }
+            }
+        }
     }
 
     /// Starts a process's agents. An agent that the cluster knows comes back, with its data if the process still has
     /// them.
     func joined(_ process: PeerHello, with records: [AgentRecord]) throws(FormatError) {
-        if divert(.joined(process: process, records)) { return }
+        if divert(.joined(process: process, records)) {
+            return
+        }
+
         cluster.gossip.federate(process.datacenter, with: process.federation)
         var numbers: [Int] = []
-        for record in records { numbers.append(admit(try record.plan(), of: process).number) }
+        for record in records {
+            numbers.append(admit(try record.plan(), of: process).number)
+        }
+
         processes[process.name] = numbers
         launches[process.name] = process.launchedAt
         syncSoon(numbers)
@@ -44,9 +62,12 @@ extension World {
         let own = (processes[process.name] ?? []).map { cluster.agents[$0] }
         var known = own.first { $0.identity.isSameNode(as: plan.identity) }
         if let known, canContinue(known, in: process) {
-            if !known.faults.isFrozen { cluster.thaw(known) }
+            if !known.faults.isFrozen {
+                cluster.thaw(known)
+            }
             return known
         }
+
         var rival: Agent?
         if let holder = cluster.nameHolder(for: plan.identity) {
             if holder === known {
@@ -61,16 +82,24 @@ extension World {
                 rival = holder
             }
         }
+
         if let known {
             comeBack(known, as: plan, in: process)
         } else {
             plan.name = cluster.unusedName(for: plan.identity)
             cluster.start(plan)
         }
+
         let agent = known ?? cluster.agents[cluster.agents.count - 1]
-        if let rival { cluster.logNameConflict(of: agent, with: rival) }
+        if let rival {
+            cluster.logNameConflict(of: agent, with: rival)
+        }
+
         // The agent is new in this world, but its process is older.
-        if plan.isRestarted { agent.server?.autopilot.startedAt = min(process.start, cluster.now) }
+        if plan.isRestarted {
+            agent.server?.autopilot.startedAt = min(process.start, cluster.now)
+        }
+
         return agent
     }
 
@@ -84,19 +113,28 @@ extension World {
     private func comeBack(_ agent: Agent, as plan: AgentPlan, in process: PeerHello) {
         let isSame = agent.identity.nodeID == plan.identity.nodeID
         // A new process asks for its place until it has one, so the request can come twice.
-        if isSame, !plan.isRestarted, cluster.links[agent.machine] != .dead, agent.startedAt >= process.start { return }
+        if isSame,
+            !plan.isRestarted,
+            cluster.links[agent.machine] != .dead,
+            agent.startedAt >= process.start
+        {
+            return
+        }
+
         // Such a process has no log, but it is still the same server.
         let isRolledBack =
             isSame && agent.disk.file(LogFormat.mark) == nil && plan.registrations.file(LogFormat.mark) != nil
         cluster.cancelRestart(of: agent.number)
         cluster.crash(agent)
         let recovery = plan.registrations.file(PeersFile.markName)
+
         if let recovery, recovery != agent.disk.file(PeersFile.markName), let state = plan.durable {
             agent.server?.take(state)
             agent.disk.carryOut(.write(.data, id: PeersFile.markName, recovery))
         } else {
             agent.server?.takeNewerData(of: plan, since: readyAt)
         }
+
         agent.configuration = plan.configuration
         agent.identity = plan.identity
         cluster.restart(agent, wipingData: !plan.isRestarted && !isRolledBack, hasNewID: !isSame)
@@ -113,7 +151,10 @@ extension World {
     }
 
     func ended(_ process: String) {
-        if divert(.ended(process: process)) { return }
+        if divert(.ended(process: process)) {
+            return
+        }
+
         for agent in processes[process] ?? [] {
             cluster.cancelRestart(of: agent)
             cluster.crash(cluster.agents[agent])
@@ -122,21 +163,36 @@ extension World {
 
     /// Freezes the agents of a process that hangs, until it answers again.
     func hung(_ process: String, isOver: Bool) {
-        if divert(.hung(process: process, isOver: isOver)) { return }
+        if divert(.hung(process: process, isOver: isOver)) {
+            return
+        }
+
         for agent in (processes[process] ?? []).map({ cluster.agents[$0] }) where !agent.faults.isFrozen {
-            if isOver { cluster.thaw(agent) } else { cluster.freeze(agent) }
+            if isOver {
+                cluster.thaw(agent)
+            } else {
+                cluster.freeze(agent)
+            }
         }
     }
 
     func leaves(_ process: String) {
-        if divert(.leaving(process: process)) { return }
+        if divert(.leaving(process: process)) {
+            return
+        }
+
         for number in processes[process] ?? [] {
-            cluster.leave(cluster.agents[number]) { [cluster] in cluster.effects.append(.stop(agent: number)) }
+            cluster.leave(cluster.agents[number]) { [cluster] in
+                cluster.effects.append(.stop(agent: number))
+            }
         }
     }
 
     func terminates(_ process: String) {
-        if divert(.terminating(process: process)) { return }
+        if divert(.terminating(process: process)) {
+            return
+        }
+
         for number in processes[process] ?? [] {
             cluster.terminate(cluster.agents[number]) { [cluster] in
                 cluster.effects.append(.stop(agent: number, status: 1))
@@ -155,13 +211,16 @@ extension World {
             agent.identity.nameClaim != .holds
                 || [.leaving, .left].contains(cluster.memberStatus(of: agent, seenBy: agent))
         }
+
         state.isRunning = agents.contains { cluster.links[$0.machine] != .dead }
         state.isHung = agents.contains { cluster.links[$0.machine] == .frozen && !$0.faults.isFrozen }
         guard let observer else { return state }
+
         state.hasLeft = agents.allSatisfy { agent in
             let isReplaced = agent.identity.nameClaim != .holds && cluster.hasProcessEnded(agent)
             return isReplaced || cluster.memberStatus(of: agent, seenBy: observer) == .left
         }
+
         return state
     }
 
@@ -173,10 +232,14 @@ extension World {
 
     /// Lets time pass until every datacenter has a leader, or 30 seconds if it gets none.
     func electLeaders() {
-        let datacenters = Set(cluster.serverAgents.map(\.identity.datacenter)), limit = cluster.now + .seconds(30)
-        while !datacenters.allSatisfy({ cluster.leader(of: $0) != nil }), let next = cluster.machines.nextDeadline,
+        let datacenters = Set(cluster.serverAgents.map(\.identity.datacenter))
+        let limit = cluster.now + .seconds(30)
+        while !datacenters.allSatisfy({ cluster.leader(of: $0) != nil }),
+            let next = cluster.machines.nextDeadline,
             next <= limit
-        { cluster.advance(to: next) }
+        {
+            cluster.advance(to: next)
+        }
     }
 }
 
@@ -184,15 +247,22 @@ extension Server {
     /// Takes over what a process has stored beyond this copy of its server, while the others could not reach it.
     /// Older data than this world is ignored, because it comes from before a reset.
     fileprivate func takeNewerData(of plan: AgentPlan, since start: Instant) {
-        guard let state = plan.durable, state.raft.log.lastIndex > raft.log.lastIndex,
-            let last = state.raft.log.heldEntries.last, last.proposedAt >= start
-        else { return }
+        guard let state = plan.durable,
+            state.raft.log.lastIndex > raft.log.lastIndex,
+            let last = state.raft.log.heldEntries.last,
+            last.proposedAt >= start
+        else {
+            return
+        }
+
         take(state)
     }
 
     /// Replaces the data from which the server's next process starts.
     fileprivate func take(_ state: DurableState) {
-        (raft.term, raft.votedFor, raft.log) = (state.raft.term, state.raft.votedFor, state.raft.log)
+        raft.term = state.raft.term
+        raft.votedFor = state.raft.votedFor
+        raft.log = state.raft.log
         snapshotState = state.state
     }
 }

@@ -8,8 +8,12 @@ enum SimAPI {
     typealias Operation = (method: HTTPMethod, path: String, handle: @Sendable (SimCall) throws -> SimResult)
 
     static let operations = [
-        SimClockEndpoint.operations, SimFaultEndpoint.operations, SimElectionEndpoint.operations,
-        SimFailureEndpoint.operations, SimWireEndpoint.operations, SimJournalEndpoint.operations,
+        SimClockEndpoint.operations,
+        SimFaultEndpoint.operations,
+        SimElectionEndpoint.operations,
+        SimFailureEndpoint.operations,
+        SimWireEndpoint.operations,
+        SimJournalEndpoint.operations,
         SimWorldEndpoint.operations,
     ].flatMap { $0 }
 
@@ -21,42 +25,65 @@ enum SimAPI {
     static func received(_ request: Request, id: RequestID, access: SimAccess, world: World) {
         let cluster = world.cluster
         let form = ResponseForm(
-            pretty: true, gzip: request.headers[.acceptEncoding].map(AcceptEncoding.acceptsGzip) ?? false)
+            pretty: true,
+            gzip: request.headers[.acceptEncoding].map(AcceptEncoding.acceptsGzip) ?? false
+        )
+
         let respond = { (answer: () throws -> Reply) -> Response in
-            do { return Stamp.response(try answer(), form: form) } catch {
+            do {
+                return Stamp.response(try answer(), form: form)
+            } catch {
                 let refusal = error as? ConsulError ?? .badRequest("\(error)")
                 return Stamp.response(Reply(refusal.status, body: .text(refusal.message)), form: form)
             }
         }
+
         do {
             let path = String(decoding: request.path, as: UTF8.self)
             let page = request.method == .get ? BuiltInFile.simulation(path) : nil
-            if let refusal = access.refusal(of: request, isPage: page != nil) { throw ConsulError(.forbidden, refusal) }
-            if let page { return cluster.effects.append(.respond(id, page.response)) }
+            if let refusal = access.refusal(of: request, isPage: page != nil) {
+                throw ConsulError(.forbidden, refusal)
+            }
+            if let page {
+                return cluster.effects.append(.respond(id, page.response))
+            }
+
             let operations = try operations(at: path)
             guard let operation = operations.first(where: { $0.method == request.method }) else {
                 let refusal = Reply.methodNotAllowed(request.method, allowed: operations.map(\.method.name))
                 return cluster.effects.append(.respond(id, respond { refusal }))
             }
+
             let tail = String(path.dropFirst(operation.path.count))
             let call = SimCall(request: request, tail: tail, world: world)
             switch try operation.handle(call) {
-            case .reply(let reply): cluster.effects.append(.respond(id, respond { reply }))
+            case .reply(let reply):
+                cluster.effects.append(.respond(id, respond { reply }))
             case .order(let order):
-                cluster.effects.append(.control(id, order) { outcome in respond { .json(try outcome.get()) } })
+                cluster.effects.append(
+                    .control(id, order) { outcome in
+                        respond { .json(try outcome.get()) }
+                    }
+                )
             }
-        } catch { cluster.effects.append(.respond(id, respond { throw error })) }
+        } catch {
+            cluster.effects.append(.respond(id, respond { throw error }))
+        }
     }
 
     private static func operations(at path: String) throws(ConsulError) -> [Operation] {
         let found = operations.filter { operation in
             operation.path.hasSuffix("/")
-                ? path.hasPrefix(operation.path) && path != operation.path : path == operation.path
+                ? path.hasPrefix(operation.path) && path != operation.path
+                : path == operation.path
         }
+
         guard found.isEmpty else { return found }
+
         throw .notFound(
             "\(GoQuote.quote(path)) is not part of the simulation's API, which /sim/v1/openapi.json describes. "
-                + "Consul's own API is served by the agents: /sim/v1/cluster lists their addresses.")
+                + "Consul's own API is served by the agents: /sim/v1/cluster lists their addresses."
+        )
     }
 }
 
@@ -70,14 +97,18 @@ struct SimCall {
     var query: QueryParameters { request.query }
 
     func body() throws(FaultRefusal) -> [UInt8] {
-        if let fault = request.bodyFault { throw FaultRefusal("the body cannot be read: \(fault.goText)") }
+        if let fault = request.bodyFault {
+            throw FaultRefusal("the body cannot be read: \(fault.goText)")
+        }
         return request.body
     }
 
     /// Returns a parameter that counts something, or the default if it is missing.
     func count(_ name: String, default fallback: Int) throws(FaultRefusal) -> Int {
         guard let text = query[name] else { return fallback }
-        if let number = Int(text), number >= 0 { return number }
+        if let number = Int(text), number >= 0 {
+            return number
+        }
         throw FaultRefusal("\(name): must be a whole number of at least 0, not \(GoQuote.quote(text))")
     }
 
@@ -94,10 +125,21 @@ enum SimResult {
     /// The shell carries the order out after this turn, and answers with the state of the clock.
     case order(ControlOrder)
 
-    static func json(_ members: JSONMembers) -> SimResult { .reply(.json(members)) }
-    static func json(_ value: some JSONWritable) -> SimResult { .reply(.json(value)) }
-    static func json(_ values: [some JSONWritable]) -> SimResult { .reply(.json(values)) }
-    static func json(_ write: @escaping (inout JSONWriter) -> Void) -> SimResult { .reply(.json(write)) }
+    static func json(_ members: JSONMembers) -> SimResult {
+        .reply(.json(members))
+    }
+
+    static func json(_ value: some JSONWritable) -> SimResult {
+        .reply(.json(value))
+    }
+
+    static func json(_ values: [some JSONWritable]) -> SimResult {
+        .reply(.json(values))
+    }
+
+    static func json(_ write: @escaping (inout JSONWriter) -> Void) -> SimResult {
+        .reply(.json(write))
+    }
 }
 
 /// Decides which requests may control the simulation.
@@ -114,7 +156,10 @@ struct SimAccess: Sendable {
     /// - Parameter isPage: true for the files of the web page. They are no secret, and a browser cannot send a token
     ///   for them. The page itself sends it with its requests.
     func refusal(of request: Request, isPage: Bool = false) -> String? {
-        if !token.isEmpty, isPage || isEqual(Self.given(in: request)) { return nil }
+        if !token.isEmpty, isPage || isEqual(Self.given(in: request)) {
+            return nil
+        }
+
         if isBeyondLoopback {
             return token.isEmpty
                 ? "other machines can reach this simulation, so it needs a token: start it with -sim-token, "
@@ -122,35 +167,46 @@ struct SimAccess: Sendable {
                 : "this simulation needs its token: pass -sim-token, set CONSUL_SIM_TOKEN, "
                     + "or send it in the header X-Sim-Token"
         }
+
         let host = request.headers[.host] ?? ""
         if !Self.isLoopback(host) {
             return "the Host header names \(GoQuote.quote(host)), not this machine's loopback address: "
                 + "to use another name, start the simulation with -sim-token"
         }
+
         if let origin = request.headers[.origin], origin != "http://" + host {
             return "a web page of \(origin) may not control the simulation"
         }
+
         return nil
     }
 
     /// Returns true if the `Host` header names a loopback address, or if there is none, because then it is no browser.
     private static func isLoopback(_ host: String) -> Bool {
-        if host.isEmpty { return true }
+        if host.isEmpty {
+            return true
+        }
         let name = IPAddress(host) == nil ? String(Request.host(of: host)) : host
         return name.equalsIgnoringASCIICase("localhost") || IPAddress(name)?.isLoopback ?? false
     }
 
     private static func given(in request: Request) -> String {
-        if let token = request.headers[.simToken] { return token }
+        if let token = request.headers[.simToken] {
+            return token
+        }
         let authorization = request.headers[.authorization] ?? ""
         return authorization.lowercased().hasPrefix("bearer ") ? String(authorization.dropFirst(7)) : ""
     }
 
     /// Compares a token with the right one in constant time.
     private func isEqual(_ given: String) -> Bool {
-        let (given, token) = (Array(given.utf8), Array(token.utf8))
+        let given = Array(given.utf8)
+        let token = Array(token.utf8)
         var difference = given.count ^ token.count
-        for (index, byte) in token.enumerated() { difference |= Int(byte ^ (index < given.count ? given[index] : 0)) }
+        for (index, byte) in token.enumerated() {
+            difference |= Int(byte ^ (index < given.count ? given[index] : 0))
+        }
+
         return difference == 0
     }
 }

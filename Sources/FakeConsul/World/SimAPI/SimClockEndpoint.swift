@@ -3,8 +3,10 @@
 /// The virtual clock. It runs at any rate, or is paused.
 enum SimClockEndpoint {
     static let operations: [SimAPI.Operation] = [
-        (.get, "/sim/v1/clock", { _ in .order(.readClock) }), (.put, "/sim/v1/clock", set),
-        (.post, "/sim/v1/clock/advance", advance), (.post, "/sim/v1/clock/sleep", sleep),
+        (.get, "/sim/v1/clock", { _ in .order(.readClock) }),
+        (.put, "/sim/v1/clock", set),
+        (.post, "/sim/v1/clock/advance", advance),
+        (.post, "/sim/v1/clock/sleep", sleep),
     ]
 
     private static func set(_ call: SimCall) throws -> SimResult {
@@ -12,16 +14,23 @@ enum SimClockEndpoint {
         let mode = try fields.text("mode")
         let rate = try fields.number("rate")
         try fields.finish()
+
         if let rate, !VirtualClock.rates.contains(rate) {
             throw FaultRefusal("rate: must be from 0.001 to 1000000, not \(GoFloat.json(rate))")
         }
+
         switch mode {
         case "paused":
-            if rate != nil { throw FaultRefusal("rate: cannot be combined with mode paused") }
+            if rate != nil {
+                throw FaultRefusal("rate: cannot be combined with mode paused")
+            }
             return .order(.pause)
-        case "running": return .order(.resume(rate: rate ?? 1))
-        case nil: return .order(.resume(rate: try fields.required("mode", rate)))
-        case let mode?: throw FaultRefusal("mode: must be running or paused, not \(GoQuote.quote(mode))")
+        case "running":
+            return .order(.resume(rate: rate ?? 1))
+        case nil:
+            return .order(.resume(rate: try fields.required("mode", rate)))
+        case let mode?:
+            throw FaultRefusal("mode: must be running or paused, not \(GoQuote.quote(mode))")
         }
     }
 
@@ -36,7 +45,11 @@ enum SimClockEndpoint {
             guard isToNextEvent else { throw FaultRefusal("pass either by or to_next_event") }
             return .order(.advanceToNextEvent(heartbeats))
         }
-        if isToNextEvent { throw FaultRefusal("pass either by or to_next_event") }
+
+        if isToNextEvent {
+            throw FaultRefusal("pass either by or to_next_event")
+        }
+
         return .order(.advance(by: duration, heartbeats))
     }
 

@@ -22,18 +22,25 @@ package enum SimDocument {
                 json.document(used)
             }
         }
+
         return String(decoding: json.bytes, as: UTF8.self) + "\n"
     }
 
     /// Adds the names of the schemas to which a schema refers.
     private static func collect(_ schema: JSONValue, into names: inout Set<String>) {
-        for element in schema.elements { collect(element, into: &names) }
+        for element in schema.elements {
+            collect(element, into: &names)
+        }
+
         for (name, value) in schema.members {
             guard name == "$ref", let used = value.text.split(separator: "/").last.map(String.init) else {
                 collect(value, into: &names)
                 continue
             }
-            if names.insert(used).inserted { collect(schemas[used] ?? .null, into: &names) }
+
+            if names.insert(used).inserted {
+                collect(schemas[used] ?? .null, into: &names)
+            }
         }
     }
 }

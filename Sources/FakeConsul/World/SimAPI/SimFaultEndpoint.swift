@@ -3,8 +3,10 @@
 enum SimFaultEndpoint {
     static let operations: [SimAPI.Operation] = [
         (.get, "/sim/v1/faults", { .json($0.cluster.faults.active.map($0.cluster.state)) }),
-        (.post, "/sim/v1/faults", inject), (.delete, "/sim/v1/faults", { .json($0.world.healAll()) }),
-        (.get, "/sim/v1/faults/", read), (.delete, "/sim/v1/faults/", undo),
+        (.post, "/sim/v1/faults", inject),
+        (.delete, "/sim/v1/faults", { .json($0.world.healAll()) }),
+        (.get, "/sim/v1/faults/", read),
+        (.delete, "/sim/v1/faults/", undo),
     ]
 
     private static func inject(_ call: SimCall) throws -> SimResult {
@@ -32,7 +34,9 @@ enum SimFaultEndpoint {
 
 enum SimFailureEndpoint {
     static let operations: [SimAPI.Operation] = [
-        (.get, "/sim/v1/failures", list), (.post, "/sim/v1/failures", produce), (.delete, "/sim/v1/failures", endAll),
+        (.get, "/sim/v1/failures", list),
+        (.post, "/sim/v1/failures", produce),
+        (.delete, "/sim/v1/failures", endAll),
         (.delete, "/sim/v1/failures/", end),
     ]
 
@@ -46,13 +50,21 @@ enum SimFailureEndpoint {
         let name = try fields.text("name")
         try fields.finish()
         let failure = try find(try fields.required("name", name))
-        do throws(SettingError) { try call.world.fail(failure) } catch { throw FaultRefusal(error.description) }
+
+        do throws(SettingError) {
+            try call.world.fail(failure)
+        } catch {
+            throw FaultRefusal(error.description)
+        }
+
         return .json(failure.state(isActive: true))
     }
 
     private static func endAll(_ call: SimCall) -> SimResult {
         let ended = call.world.activeFailures.compactMap { Failure.named($0) }
-        for failure in ended { call.world.endFailure(failure.name) }
+        for failure in ended {
+            call.world.endFailure(failure.name)
+        }
         return .json(ended.map { $0.state(isActive: false) })
     }
 
@@ -65,7 +77,11 @@ enum SimFailureEndpoint {
     }
 
     private static func find(_ name: String) throws -> Failure {
-        do throws(SettingError) { return try Failure.find(name) } catch { throw ConsulError.notFound(error.reason) }
+        do throws(SettingError) {
+            return try Failure.find(name)
+        } catch {
+            throw ConsulError.notFound(error.reason)
+        }
     }
 }
 

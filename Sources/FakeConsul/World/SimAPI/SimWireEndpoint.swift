@@ -2,8 +2,10 @@
 
 enum SimWireEndpoint {
     static let operations: [SimAPI.Operation] = [
-        (.get, "/sim/v1/wire", { .json($0.world.rules) }), (.post, "/sim/v1/wire", add),
-        (.delete, "/sim/v1/wire", removeAll), (.get, "/sim/v1/wire/", { .json(try find($0.tail, in: $0.world)) }),
+        (.get, "/sim/v1/wire", { .json($0.world.rules) }),
+        (.post, "/sim/v1/wire", add),
+        (.delete, "/sim/v1/wire", removeAll),
+        (.get, "/sim/v1/wire/", { .json(try find($0.tail, in: $0.world)) }),
         (.delete, "/sim/v1/wire/", remove),
     ]
 
@@ -14,7 +16,9 @@ enum SimWireEndpoint {
 
     private static func removeAll(_ call: SimCall) -> SimResult {
         let rules = call.world.rules
-        for entry in rules { call.world.removeRule(entry.rule.id) }
+        for entry in rules {
+            call.world.removeRule(entry.rule.id)
+        }
         return .json(rules)
     }
 
@@ -36,11 +40,15 @@ extension WireRuleTable.Entry: JSONWritable {}
 
 enum SimJournalEndpoint {
     static let operations: [SimAPI.Operation] = [
-        (.get, "/sim/v1/journal", list), (.get, "/sim/v1/journal/summary", summarize),
-        (.delete, "/sim/v1/journal", forget), (.post, "/sim/v1/journal/verify", verify),
+        (.get, "/sim/v1/journal", list),
+        (.get, "/sim/v1/journal/summary", summarize),
+        (.delete, "/sim/v1/journal", forget),
+        (.post, "/sim/v1/journal/verify", verify),
     ]
 
-    private static let filters = ["method", "path", "agent", "client", "token", "status", "since", "until", "rule"]
+    private static let filters = [
+        "method", "path", "agent", "client", "token", "status", "since", "until", "rule",
+    ]
 
     private static func list(_ call: SimCall) throws -> SimResult {
         let limit = try call.count("limit", default: 1000)
@@ -66,7 +74,8 @@ enum SimJournalEndpoint {
                 guard let text = query[name] else { return nil }
                 let isNumber = name == "status" && Int(text) != nil
                 return (name: name, value: isNumber ? .number(text) : .string(text))
-            })
+            }
+        )
     }
 
     private static func forget(_ call: SimCall) -> SimResult {

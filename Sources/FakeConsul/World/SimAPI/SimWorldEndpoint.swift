@@ -3,22 +3,39 @@
 /// The whole simulation: its state, its past and its runs, and its agents and exporter.
 enum SimWorldEndpoint {
     static let operations: [SimAPI.Operation] = [
-        (.get, "/sim/v1/cluster", cluster), (.post, "/sim/v1/listeners", listen),
+        (.get, "/sim/v1/cluster", cluster),
+        (.post, "/sim/v1/listeners", listen),
         (.get, "/sim/v1/instances", { .json($0.cluster.instanceStates) }),
         (.get, "/sim/v1/openapi.json", { _ in .json { $0.document(SimDocument.json) } }),
-        (.post, "/sim/v1/reset", reset), (.get, "/sim/v1/seed", { .json(["seed": String($0.cluster.random.seed)]) }),
-        (.get, "/sim/v1/trace", { .json(TraceState($0.cluster.trace, last: try $0.count("lines", default: 100))) }),
-        (.get, "/sim/v1/history", history), (.get, "/sim/v1/live", { _ in .order(.watch) }),
-        (.get, "/sim/v1/scenarios", { _ in .order(.play(.list)) }), (.post, "/sim/v1/scenarios/", play),
-        (.post, recordings, { .order(.play(.recording(try $0.body()))) }), (.get, "/sim/v1/exporter/metrics", export),
-        (.get, "/sim/v1/agents/", forward), (.put, "/sim/v1/agents/", forward), (.post, "/sim/v1/agents/", forward),
+        (.post, "/sim/v1/reset", reset),
+        (.get, "/sim/v1/seed", { .json(["seed": String($0.cluster.random.seed)]) }),
+        (
+            .get,
+            "/sim/v1/trace",
+            {
+                .json(TraceState($0.cluster.trace, last: try $0.count("lines", default: 100)))
+            }
+        ),
+        (.get, "/sim/v1/history", history),
+        (.get, "/sim/v1/live", { _ in .order(.watch) }),
+        (.get, "/sim/v1/scenarios", { _ in .order(.play(.list)) }),
+        (.post, "/sim/v1/scenarios/", play),
+        (.post, recordings, { .order(.play(.recording(try $0.body()))) }),
+        (.get, "/sim/v1/exporter/metrics", export),
+        (.get, "/sim/v1/agents/", forward),
+        (.put, "/sim/v1/agents/", forward),
+        (.post, "/sim/v1/agents/", forward),
         (.delete, "/sim/v1/agents/", forward),
     ]
+
     static let recordings = "/sim/v1/recordings"
 
     private static func cluster(_ call: SimCall) throws -> SimResult {
         guard let names = call.query["agents"] else { return .json(call.cluster.overview) }
-        let agents = try call.cluster.agents(named: names.split(separator: ",").map(String.init), in: "agents")
+        let agents = try call.cluster.agents(
+            named: names.split(separator: ",").map(String.init),
+            in: "agents"
+        )
         return .json(call.cluster.state(of: agents))
     }
 
@@ -27,7 +44,11 @@ enum SimWorldEndpoint {
         var fields = try call.fields()
         let names = try fields.texts("agents", upTo: 10_000) ?? []
         try fields.finish()
-        if names.isEmpty { throw FaultRefusal("agents: must name at least one agent") }
+
+        if names.isEmpty {
+            throw FaultRefusal("agents: must name at least one agent")
+        }
+
         return .order(.listen(try call.cluster.agents(named: names, in: "agents").map(\.number)))
     }
 
@@ -61,16 +82,23 @@ enum SimWorldEndpoint {
     /// Passes on a request to an agent. A web page may only send requests to the address that it comes from.
     private static func forward(_ call: SimCall) throws -> SimResult {
         let parts = call.request.rawPath.split(separator: "/", maxSplits: 4)
-        guard parts.count == 5, let agent = call.cluster.agents.first(where: { $0.name == parts[3] }) else {
+        guard parts.count == 5,
+            let agent = call.cluster.agents.first(where: { $0.name == parts[3] })
+        else {
             throw ConsulError.notFound("there is no such agent: /sim/v1/cluster lists them")
         }
+
         let path = "/" + parts[4]
         var request = call.request
         request.rawPath = path
         request.path = PercentEncoding.decodePath(Array(path.utf8)) ?? []
         request.userAgent = JournalRecord.simulationClient
+
         // These are for the simulation.
-        for header in [HTTPHeader.simToken, .authorization, .origin] { request.headers[header] = nil }
+        for header in [HTTPHeader.simToken, .authorization, .origin] {
+            request.headers[header] = nil
+        }
+
         return .order(.forward(request, agent: agent.number))
     }
 }

@@ -7,7 +7,9 @@
 /// the write is carried out all the same. So each request finds the same data in both runs, and a different answer has
 /// its cause in the request itself.
 final class Rerun {
-    private struct OpenRequest { let number, agent: Int }
+    private struct OpenRequest {
+        let number, agent: Int
+    }
 
     private let replay: Replay
     /// The release of the agents that get the requests, and that of the servers' state behind them.
@@ -44,20 +46,30 @@ final class Rerun {
     ///   - wanted: stop when these requests are answered; nil for all.
     /// - Throws: `SettingError` if the recording is damaged.
     init(
-        _ recording: Recording, as release: ConsulRelease, agents: ConsulRelease? = nil, following model: Rerun? = nil,
+        _ recording: Recording,
+        as release: ConsulRelease,
+        agents: ConsulRelease? = nil,
+        following model: Rerun? = nil,
         until wanted: Set<Int>? = nil
     ) throws(SettingError) {
         var recording = recording
-        (self.release, servers) = (agents ?? release, release)
+        self.release = agents ?? release
+        servers = release
         recording.origin.configuration.release = self.release
         replay = try Replay(recording)
         self.model = model
         replay.prepare = { [unowned self] in prepare($0) }
         replay.onEffect = { [unowned self] in note($0) }
+
         while try replay.step() {
-            if model != nil { carryOut() }
-            if let wanted, wanted.allSatisfy({ $0 < answers.count && answers[$0] != nil }) { return }
+            if model != nil {
+                carryOut()
+            }
+            if let wanted, wanted.allSatisfy({ $0 < answers.count && answers[$0] != nil }) {
+                return
+            }
         }
+
         waitForAnswers(beforeRequest: .max)
     }
 
@@ -68,7 +80,12 @@ final class Rerun {
 
     private func prepare(_ fact: Fact) -> Fact {
         // A server may have restarted.
-        if servers != release { for agent in cluster.serverAgents { agent.server?.store.release = servers } }
+        if servers != release {
+            for agent in cluster.serverAgents {
+                agent.server?.store.release = servers
+            }
+        }
+
         switch fact {
         case .request(let request, let id, let agent?):
             waitForAnswers(beforeRequest: answers.count)
@@ -79,22 +96,32 @@ final class Rerun {
             waitForAnswers(beforeRequest: answers.count)
             begin(id, nil, at: agent)
         case .probe(let id, let result):
-            if model != nil { return probes.report(id, result, recorded.probes) }
+            if model != nil {
+                return probes.report(id, result, recorded.probes)
+            }
             probes.cancel(id)
         case .fetched(_, let request, let result):
-            if model != nil { return .effects }
+            if model != nil {
+                return .effects
+            }
             fetchResults[request, default: []].append(result)
         case .reload(let agent, var record?, let files):
             record.release = release
             return .reload(agent: agent, record, files)
         case .joined(let process, var agents):
-            for index in agents.indices { agents[index].configuration.release = release }
+            for index in agents.indices {
+                agents[index].configuration.release = release
+            }
             return .joined(process: process, agents)
         case .checkpoint(var saved?):
-            for index in saved.agents.indices { saved.agents[index].record.configuration.release = release }
+            for index in saved.agents.indices {
+                saved.agents[index].record.configuration.release = release
+            }
             return .checkpoint(saved)
-        default: break
+        default:
+            break
         }
+
         return fact
     }
 
@@ -126,44 +153,63 @@ final class Rerun {
     // MARK: Answers
 
     private func carryOut() {
-        while !cluster.effects.isEmpty { replay.takeEffects() }
-        while open[Self.forcedID] == nil, !refusedWrites.isEmpty { force(refusedWrites.removeFirst()) }
+        while !cluster.effects.isEmpty {
+            replay.takeEffects()
+        }
+        while open[Self.forcedID] == nil, !refusedWrites.isEmpty {
+            force(refusedWrites.removeFirst())
+        }
     }
 
     private func note(_ effect: Effect) {
         switch effect {
-        case .respond(let id, let response), .begin(let id, let response): answered(id, RunAnswer(response))
-        case .hangUp(let id, let manner, let response): answered(id, RunAnswer(manner.seen(of: response)))
-        case .drop(let id): answered(id, RunAnswer(nil))
-        case .answerDNS(let id, let message): answered(id, RunAnswer(dns: message))
+        case .respond(let id, let response), .begin(let id, let response):
+            answered(id, RunAnswer(response))
+        case .hangUp(let id, let manner, let response):
+            answered(id, RunAnswer(manner.seen(of: response)))
+        case .drop(let id):
+            answered(id, RunAnswer(nil))
+        case .answerDNS(let id, let message):
+            answered(id, RunAnswer(dns: message))
         case .probe(let id, let request):
-            if let result = probes.begin(id, request) { replay.world.report(.probe(id, result)) }
-        case .cancelProbe(let id): probes.cancel(id)
+            if let result = probes.begin(id, request) {
+                replay.world.report(.probe(id, result))
+            }
+        case .cancelProbe(let id):
+            probes.cancel(id)
         case .fetch(let agent, let request) where model != nil:
             let results = recorded.fetchResults[request] ?? []
             let result = results.dropFirst(fetchCounts[request] ?? 0).first ?? results.last ?? .refused(request)
             fetchCounts[request, default: 0] += 1
             replay.world.report(.fetched(agent: agent, request, result))
-        default: break
+        default:
+            break
         }
     }
 
     private func answered(_ id: RequestID, _ answer: RunAnswer) {
         guard let item = open.removeValue(forKey: id) else { return }
+
         let isForced = id == Self.forcedID
         if !isForced {
             answers[item.number] = answer
             history.append((item.number, answers.count))
         }
+
         guard let before = model?.answers[item.number] else { return }
+
         let isWrite = requests[item.number].map { $0.method != .get && $0.method != .head } ?? false
-        if answer.isRefusal, !before.isRefusal, isWrite, !isForced { return refusedWrites.append(item) }
+        if answer.isRefusal, !before.isRefusal, isWrite, !isForced {
+            return refusedWrites.append(item)
+        }
+
         ids.learn(before, answer)
     }
 
     /// Carries out a refused write as the model's release would. Wire rules don't see it again.
     private func force(_ item: OpenRequest) {
         guard let request = requests[item.number], let model else { return }
+
         cluster.behave(as: model.release, servers: model.servers)
         open[Self.forcedID] = item
         replay.world.ask(request, id: Self.forcedID, at: item.agent)
@@ -196,12 +242,16 @@ private struct RecordedProbes {
     /// Returns the result if it is already known.
     mutating func begin(_ id: ProbeID, _ request: ProbeRequest) -> ProbeResult? {
         requests[id] = request
-        if let result = early.removeValue(forKey: request) { return result }
+        if let result = early.removeValue(forKey: request) {
+            return result
+        }
         open.append((id, request))
         return nil
     }
 
-    mutating func cancel(_ id: ProbeID) { open.removeAll { $0.id == id } }
+    mutating func cancel(_ id: ProbeID) {
+        open.removeAll { $0.id == id }
+    }
 
     /// Returns the fact that brings the result of a recorded probe to the same probe of this run.
     mutating func report(_ id: ProbeID, _ result: ProbeResult, _ recorded: RecordedProbes) -> Fact {
@@ -224,11 +274,20 @@ struct IssuedIDs {
     /// Compares two answers to the same request.
     mutating func learn(_ recorded: RunAnswer, _ answer: RunAnswer) {
         for header in [HTTPHeader.consulIndex, .consulContentHash] {
-            if let old = recorded.headers[header], let new = answer.headers[header] { note(old, new) }
+            if let old = recorded.headers[header], let new = answer.headers[header] {
+                note(old, new)
+            }
         }
-        if recorded.body == answer.body { return }
+
+        if recorded.body == answer.body {
+            return
+        }
+
         var values: [String: ArraySlice<String>] = [:]
-        for field in answer.fields { values[field.path, default: []].append(field.value) }
+        for field in answer.fields {
+            values[field.path, default: []].append(field.value)
+        }
+
         for (path, old) in recorded.fields {
             guard let new = values[path]?.popFirst() else { continue }
             if Self.isIndex(path) || UUIDText.isValid(old) && UUIDText.isValid(new) && own[old] == nil {
@@ -237,35 +296,58 @@ struct IssuedIDs {
         }
     }
 
-    private mutating func note(_ old: String, _ new: String) { if old != new || own[old] != nil { own[old] = new } }
+    private mutating func note(_ old: String, _ new: String) {
+        if old != new || own[old] != nil {
+            own[old] = new
+        }
+    }
 
     /// True for `ModifyIndex`, `commit_index` and the like.
-    static func isIndex(_ name: some StringProtocol) -> Bool { name.hasSuffix("ndex") }
+    static func isIndex(_ name: some StringProtocol) -> Bool {
+        name.hasSuffix("ndex")
+    }
 
     /// Returns the request as this run's client would send it.
     func translated(_ request: Request) -> Request {
-        if own.isEmpty { return request }
+        if own.isEmpty {
+            return request
+        }
+
         var request = request
         request.rawPath = translated(request.rawPath)
         request.path = translated(request.path)
         request.rawQuery = translated(request.rawQuery)
         request.query = .parse(request.rawQuery)
+
         for header in [HTTPHeader.consulToken, .authorization] {
-            if let value = request.headers[header] { request.headers[header] = translated(value) }
+            if let value = request.headers[header] {
+                request.headers[header] = translated(value)
+            }
         }
+
         let length = request.body.count
         request.body = translated(request.body)
-        if request.declaredLength == length { request.declaredLength = request.body.count }
+
+        if request.declaredLength == length {
+            request.declaredLength = request.body.count
+        }
+
         return request
     }
 
-    private func translated(_ text: String) -> String { String(decoding: translated(Array(text.utf8)), as: UTF8.self) }
+    private func translated(_ text: String) -> String {
+        String(decoding: translated(Array(text.utf8)), as: UTF8.self)
+    }
 
     /// IDs and hashes are replaced anywhere, but numbers only after `index` or `cas`: `?index=12`, `"Index": 12`.
     private func translated(_ text: [UInt8]) -> [UInt8] {
         text.replacingWords { before, word in
             guard let new = own[word] else { return nil }
-            if UInt64(word) == nil { return new }
+
+            if UInt64(word) == nil {
+                return new
+            }
+
             let name = before.suffix(12).split { #"=": "#.utf8.contains($0) }.last ?? []
             let text = String(decoding: name, as: UTF8.self)
             return Self.isIndex(text) || text.hasSuffix("cas") ? new : nil

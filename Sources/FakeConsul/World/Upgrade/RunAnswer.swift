@@ -18,8 +18,11 @@ extension RunAnswer {
     init(_ response: Response?) {
         let code = response?.status.code
         self.init(
-            status: code.map { "\($0)" } ?? Self.broken, isRefusal: code.map { $0 >= 400 && $0 != 404 } ?? true,
-            headers: response?.headers ?? HTTPHeaders(), body: response.map { Self.trimmed($0.body) } ?? [])
+            status: code.map { "\($0)" } ?? Self.broken,
+            isRefusal: code.map { $0 >= 400 && $0 != 404 } ?? true,
+            headers: response?.headers ?? HTTPHeaders(),
+            body: response.map { Self.trimmed($0.body) } ?? []
+        )
     }
 
     /// - Parameter message: the bytes of a DNS message; nil if the agent sent none.
@@ -28,12 +31,14 @@ extension RunAnswer {
             self.init(nil)
             return
         }
+
         // The order of the records is random.
         let records = answer.answers.map(\.text).sorted().joined(separator: "\n")
         self.init(
             status: DNSResponseCode.name(of: answer.responseCode),
             isRefusal: ![DNSResponseCode.noError, .nameError].map(\.rawValue).contains(answer.responseCode),
-            body: Array(records.utf8))
+            body: Array(records.utf8)
+        )
     }
 
     /// True if the agent could not answer because the cluster had no leader, or a new one. That depends on the moment.
@@ -64,11 +69,17 @@ extension RunAnswer {
                 for (name, value) in members where name != "DebugConfig" && (!isMetric || name == "Name") {
                     add(value, at: path.isEmpty ? name : path + "." + name)
                 }
-            case .array(let elements): for element in elements { add(element, at: path) }
-            case .null, .string(""): break
-            case .bool, .number, .string: fields.append((path, value.text))
+            case .array(let elements):
+                for element in elements {
+                    add(element, at: path)
+                }
+            case .null, .string(""):
+                break
+            case .bool, .number, .string:
+                fields.append((path, value.text))
             }
         }
+
         if let document = JSONValue.reading(body) {
             add(document, at: "")
         } else if let text = String(validating: body, as: UTF8.self) {
@@ -77,35 +88,53 @@ extension RunAnswer {
                 fields.append((String(line.prefix { $0 != " " && $0 != "{" }), String(line)))
             }
         }
+
         return fields
     }
 
     /// Returns the differences from another release's answer, each in words. Indexes and headers don't count.
     func differences(from old: RunAnswer) -> [AnswerDifference: String] {
-        if old.status == Self.broken || old.isOutage || isOutage { return [:] }
+        if old.status == Self.broken || old.isOutage || isOutage {
+            return [:]
+        }
+
         let statuses = old.status == status ? status : "\(old.status), now \(status)"
         if old.isRefusal || isRefusal {
-            if old.isRefusal && isRefusal && old.status == status && old.plainMessage == plainMessage { return [:] }
-            if !isRefusal { return [AnswerDifference(kind: .accepted, subject: statuses): statuses] }
+            if old.isRefusal && isRefusal && old.status == status && old.plainMessage == plainMessage {
+                return [:]
+            }
+            if !isRefusal {
+                return [AnswerDifference(kind: .accepted, subject: statuses): statuses]
+            }
+
             let kind = old.isRefusal ? AnswerDifference.Kind.reworded : .refused
             let words = message.isEmpty ? statuses : "\(statuses): \(message)"
             return [AnswerDifference(kind: kind, subject: statuses + plainMessage): words]
         }
-        if old.status != status { return [AnswerDifference(kind: .status, subject: statuses): statuses] }
+
+        if old.status != status {
+            return [AnswerDifference(kind: .status, subject: statuses): statuses]
+        }
+
         return old.body == body ? [:] : fieldDifferences(from: old)
     }
 
     private func fieldDifferences(from old: RunAnswer) -> [AnswerDifference: String] {
-        let (before, after) = (old.sortedFields, sortedFields)
+        let before = old.sortedFields
+        let after = sortedFields
         var found: [AnswerDifference: String] = [:]
         for (path, values) in after where before[path] != values {
             let isNew = before[path] == nil
-            if isNew, values.allSatisfy({ ["false", "0", "0s"].contains($0) }) { continue }
+            if isNew, values.allSatisfy({ ["false", "0", "0s"].contains($0) }) {
+                continue
+            }
             found[AnswerDifference(kind: isNew ? .added : .changed, subject: path)] = path
         }
+
         for path in before.keys where after[path] == nil {
             found[AnswerDifference(kind: .missing, subject: path)] = path
         }
+
         return found
     }
 
@@ -132,15 +161,27 @@ extension [UInt8] {
         var start = 0
         while start < count {
             var end = start
-            while end < count, Self.isInWord(self[end]) { end += 1 }
+            while end < count, Self.isInWord(self[end]) {
+                end += 1
+            }
+
             let word = self[start..<end]
             // Names and numbers that the simulation gives have a digit.
             let hasDigit = word.contains { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }
             let new = hasDigit ? replace(self[..<start], String(decoding: word, as: UTF8.self)) : nil
-            if let new { result += new.utf8 } else { result += word }
-            if end < count { result.append(self[end]) }
+            if let new {
+                result += new.utf8
+            } else {
+                result += word
+            }
+
+            if end < count {
+                result.append(self[end])
+            }
+
             start = end + 1
         }
+
         return result
     }
 
@@ -149,7 +190,8 @@ extension [UInt8] {
         case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
             UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "-"), UInt8(ascii: "."):
             true
-        default: false
+        default:
+            false
         }
     }
 }
@@ -178,5 +220,7 @@ struct AnswerDifference: Hashable, Comparable {
     /// The name of the field, or both statuses and the message. IDs and numbers in a message are left out.
     let subject: String
 
-    static func < (a: Self, b: Self) -> Bool { (a.kind, a.subject) < (b.kind, b.subject) }
+    static func < (a: Self, b: Self) -> Bool {
+        (a.kind, a.subject) < (b.kind, b.subject)
+    }
 }

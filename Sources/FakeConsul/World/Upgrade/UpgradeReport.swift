@@ -37,28 +37,46 @@ package struct UpgradeReport {
     ///
     /// - Parameter from: the release before the upgrade; nil for the recorded one.
     /// - Throws: `SettingError` if the recording is damaged, or has an upgrade itself.
-    package init(_ recording: Recording, from: ConsulRelease? = nil, to: ConsulRelease) throws(SettingError) {
+    package init(
+        _ recording: Recording,
+        from: ConsulRelease? = nil,
+        to: ConsulRelease
+    ) throws(SettingError) {
         for request in recording.requests where request.agent == nil {
             guard case .upgrade = try? Injection(body: request.body).fault else { continue }
             throw SettingError("the recording has an upgrade, so no answers can be compared: record a run without one")
         }
-        let release = try recording.release(), from = from ?? release, recorded = try Rerun(recording, as: release)
+
+        let release = try recording.release()
+        let from = from ?? release
+        let recorded = try Rerun(recording, as: release)
         func run(as other: ConsulRelease) throws(SettingError) -> Rerun {
             other == release ? recorded : try Rerun(recording, as: other, following: recorded)
         }
+
         let before = try run(as: from)
         try self.init(recording, before, from: from, to: to, agents: nil)
         mixed = [
             try UpgradeReport(recording, run(as: to), from: to, to: from, agents: to),
             try UpgradeReport(recording, before, from: from, to: to, agents: from),
         ]
-        for place in mixed.indices { mixed[place].findings.removeAll { $0.difference.kind == .added } }
+
+        for place in mixed.indices {
+            mixed[place].findings.removeAll { $0.difference.kind == .added }
+        }
     }
 
     private init(
-        _ recording: Recording, _ before: Rerun, from: ConsulRelease, to: ConsulRelease, agents: ConsulRelease?
+        _ recording: Recording,
+        _ before: Rerun,
+        from: ConsulRelease,
+        to: ConsulRelease,
+        agents: ConsulRelease?
     ) throws(SettingError) {
-        (self.from, self.to, self.agents, requestCount) = (from, to, agents, before.answers.count)
+        self.from = from
+        self.to = to
+        self.agents = agents
+        requestCount = before.answers.count
         let after = try Rerun(recording, as: to, agents: agents, following: before)
         findings = Comparison(recording).findings(before, after)
         try explain(recording, before)
@@ -72,35 +90,58 @@ package struct UpgradeReport {
         let changes = (to.changes(since: from) + from.changes(since: to)).sorted {
             $0.span.lowerBound < $1.span.lowerBound
         }
-        if changes.isEmpty { return findings = [] }
+        if changes.isEmpty {
+            return findings = []
+        }
+
         // Without any change, another seed shows what remains: IDs, times, latencies, and the version number.
         var reseeded = recording
         reseeded.origin.seed &+= 1
         let chance = try isSeen(in: reseeded, before, without: changes[...])
         findings = zip(findings, chance).filter { !$0.1 }.map(\.0)
         var known: [Int: [Bool]] = [:]
+
         for number in findings.indices {
-            var (without, with) = (0, changes.count)
+            var without = 0
+            var with = changes.count
             while with - without > 1 {
                 let middle = (without + with) / 2
                 if known[middle] == nil {
                     known[middle] = try isSeen(in: recording, before, without: changes[middle...])
                 }
-                if known[middle]?[number] ?? false { with = middle } else { without = middle }
+
+                if known[middle]?[number] ?? false {
+                    with = middle
+                } else {
+                    without = middle
+                }
             }
+
             findings[number].change = changes[without]
         }
+
         merge()
     }
 
     /// Tells for each finding whether an agent without some of the changes gives the same answer.
-    private func isSeen(in recording: Recording, _ before: Rerun, without left: ArraySlice<Change>) throws(SettingError)
-        -> [Bool]
-    {
-        if findings.isEmpty { return [] }
+    private func isSeen(
+        in recording: Recording,
+        _ before: Rerun,
+        without left: ArraySlice<Change>
+    ) throws(SettingError) -> [Bool] {
+        if findings.isEmpty {
+            return []
+        }
+
         let release = left.reduce(to) { $0.toggling($1) }
         let run = try Rerun(
-            recording, as: release, agents: agents, following: before, until: Set(findings.map(\.first)))
+            recording,
+            as: release,
+            agents: agents,
+            following: before,
+            until: Set(findings.map(\.first))
+        )
+
         return findings.map { run.differences(from: before, at: $0.first)[$0.difference] != nil }
     }
 
@@ -112,8 +153,14 @@ package struct UpgradeReport {
                 $0.first == finding.first && $0.difference.kind == finding.difference.kind
                     && $0.change == finding.change
             }
-            if let place { merged[place].words += finding.words } else { merged.append(finding) }
+
+            if let place {
+                merged[place].words += finding.words
+            } else {
+                merged.append(finding)
+            }
         }
+
         findings = merged
     }
 }
@@ -152,19 +199,32 @@ private struct Comparison {
         var places: [Key: Int] = [:]
         for (number, request) in requests.enumerated() {
             let differences = after.differences(from: before, at: number)
-            if differences.isEmpty { continue }
+            if differences.isEmpty {
+                continue
+            }
+
             let (kind, name) = describe(request)
             for (difference, words) in differences.sorted(by: { $0.key < $1.key }) {
                 let key = Key(request: kind, difference: difference)
                 if places[key] == nil {
                     places[key] = findings.count
-                    findings.append(.init(request: name, first: number, difference: difference, words: [words]))
+                    findings.append(
+                        .init(
+                            request: name,
+                            first: number,
+                            difference: difference,
+                            words: [words]
+                        )
+                    )
                 }
+
                 guard let place = places[key] else { continue }
+
                 findings[place].count += 1
                 findings[place].requests.insert(name)
             }
         }
+
         return findings
     }
 
@@ -173,12 +233,15 @@ private struct Comparison {
         switch fact {
         case .request(let request, _, _):
             let name = "\(request.method.name) \(Redaction.path(request.rawPath))"
-            guard case .route(let route, _) = router.match(GoPath.clean(request.path)) else { return (name, name) }
+            guard case .route(let route, _) = router.match(GoPath.clean(request.path)) else {
+                return (name, name)
+            }
             return ("\(request.method.name) \(route.pattern)", name)
         case .dns(let packet, _, _, _, _):
             let question = (try? DNSDecoder.decode(packet))?.questions.first
             return ("DNS", question.map { "DNS \($0.type.name) \($0.name.text)" } ?? "DNS")
-        default: return ("", "")
+        default:
+            return ("", "")
         }
     }
 }
@@ -187,7 +250,10 @@ extension UpgradeReport: CustomStringConvertible {
     /// The findings, each above the sentence that explains it.
     package var description: String {
         var parts = isHarmful ? [] : ["Consul \(to) breaks nothing."]
-        if findings.isEmpty { parts = ["Consul \(to) answers all \(requestCount) requests as \(from) does."] }
+        if findings.isEmpty {
+            parts = ["Consul \(to) answers all \(requestCount) requests as \(from) does."]
+        }
+
         let sections =
             [
                 ("Consul \(to) breaks", findings.filter(\.isHarmful)),
@@ -196,15 +262,22 @@ extension UpgradeReport: CustomStringConvertible {
             + mixed.map {
                 ("During the upgrade, at an agent with \($0.from) while the leader has \($0.to)", $0.findings)
             }
+
         for (title, var rest) in sections {
-            if !rest.isEmpty { parts.append("\(title):") }
+            if !rest.isEmpty {
+                parts.append("\(title):")
+            }
+
             while let first = rest.first {
                 var lines = rest.filter { $0.change == first.change }.map(\.text)
-                if let change = first.change { lines.append("    Since \(change.since): \(change.text)") }
+                if let change = first.change {
+                    lines.append("    Since \(change.since): \(change.text)")
+                }
                 parts.append(lines.joined(separator: "\n"))
                 rest.removeAll { $0.change == first.change }
             }
         }
+
         return parts.joined(separator: "\n\n")
     }
 
@@ -215,17 +288,27 @@ extension UpgradeReport: CustomStringConvertible {
             json.member("to", to.description)
             json.member("requests", requestCount)
             json.member("harmful", isHarmful)
-            json.array("findings") { json in for finding in findings { finding.write(to: &json) } }
+            json.array("findings") { json in
+                for finding in findings {
+                    finding.write(to: &json)
+                }
+            }
+
             json.array("mixed") { json in
                 for report in mixed {
                     json.object { json in
                         json.member("agent", report.from.description)
                         json.member("leader", report.to.description)
-                        json.array("findings") { json in for finding in report.findings { finding.write(to: &json) } }
+                        json.array("findings") { json in
+                            for finding in report.findings {
+                                finding.write(to: &json)
+                            }
+                        }
                     }
                 }
             }
         }
+
         return String(decoding: json.bytes, as: UTF8.self)
     }
 }
@@ -256,6 +339,7 @@ extension UpgradeReport.Finding {
             json.member("harmful", isHarmful)
             json.member("difference", "\(difference.kind)")
             json.member("outcome", outcome)
+
             if let change {
                 json.member("since", change.since)
                 json.member("reason", change.text)

@@ -42,42 +42,59 @@ struct ACLKind {
     let members: String
 
     static let token = ACLKind(
-        record: .token, id: "AccessorID", aliases: ["anonymous": "00000000-0000-0000-0000-000000000002"],
+        record: .token,
+        id: "AccessorID",
+        aliases: ["anonymous": "00000000-0000-0000-0000-000000000002"],
         fields: [
-            Field(flag: "name", member: "Name"), Field(flag: "accessor", member: "AccessorID", isFixed: true),
+            Field(flag: "name", member: "Name"),
+            Field(flag: "accessor", member: "AccessorID", isFixed: true),
             Field(flag: "secret", member: "SecretID", isFixed: true),
             Field(flag: "expires-ttl", member: "ExpirationTTL", type: "duration", isFixed: true),
         ],
         rows: Subcommand.since(.tokenNames, ["Name"]) + [
             "AccessorID", "SecretID", "Partition", "Namespace", "Description", "Local", "Auth Method", "Create Time",
             "Expiration Time",
-        ], width: 18,
+        ],
+        width: 18,
         members: "CreateIndex:0 ModifyIndex:0 Name? AccessorID SecretID Description Policies? Roles? "
             + "ServiceIdentities? NodeIdentities? TemplatedPolicies? Local:false AuthMethod? ExpirationTTL? "
-            + "ExpirationTime? CreateTime:null Hash? Namespace? Partition? AuthMethodNamespace?")
+            + "ExpirationTime? CreateTime:null Hash? Namespace? Partition? AuthMethodNamespace?"
+    )
 
     static let policy = ACLKind(
         record: .policy,
         aliases: [
             "global-management": "00000000-0000-0000-0000-000000000001",
             "builtin/global-read-only": "00000000-0000-0000-0000-000000000002",
-        ], required: ["name"],
+        ],
+        required: ["name"],
         fields: [
-            Field(flag: "name", member: "Name", canClear: true), Field(flag: "rules", member: "Rules", canClear: true),
-        ], rows: ["ID", "Name", "Partition", "Namespace", "Description", "Datacenters"], heading: "Name",
+            Field(flag: "name", member: "Name", canClear: true),
+            Field(flag: "rules", member: "Rules", canClear: true),
+        ],
+        rows: ["ID", "Name", "Partition", "Namespace", "Description", "Datacenters"],
+        heading: "Name",
         members: "ID Name Description Rules Datacenters:null Hash:null CreateIndex:0 ModifyIndex:0 Namespace? "
-            + "Partition?")
+            + "Partition?"
+    )
 
     static let role = ACLKind(
-        record: .role, required: ["name"], fields: [Field(flag: "name", member: "Name")],
-        rows: ["ID", "Name", "Partition", "Namespace", "Description"], heading: "Name",
+        record: .role,
+        required: ["name"],
+        fields: [Field(flag: "name", member: "Name")],
+        rows: ["ID", "Name", "Partition", "Namespace", "Description"],
+        heading: "Name",
         members: "ID Name Description Policies? ServiceIdentities? NodeIdentities? TemplatedPolicies? Hash:null "
-            + "CreateIndex:0 ModifyIndex:0 Namespace? Partition?")
+            + "CreateIndex:0 ModifyIndex:0 Namespace? Partition?"
+    )
 
     static let authMethod = ACLKind(
-        record: .authMethod, id: "Name", required: ["type", "name"],
+        record: .authMethod,
+        id: "Name",
+        required: ["type", "name"],
         fields: [
-            Field(flag: "type", member: "Type", isFixed: true), Field(flag: "name", member: "Name"),
+            Field(flag: "type", member: "Type", isFixed: true),
+            Field(flag: "name", member: "Name"),
             Field(flag: "display-name", member: "DisplayName"),
             Field(flag: "max-token-ttl", member: "MaxTokenTTL", type: "duration"),
             Field(flag: "token-locality", member: "TokenLocality"),
@@ -86,12 +103,16 @@ struct ACLKind {
         rows: [
             "Name", "Type", "Partition", "Namespace", "DisplayName", "Description", "MaxTokenTTL", "TokenLocality",
             "TokenNameFormat",
-        ], heading: "Name", width: 15,
+        ],
+        heading: "Name",
+        width: 15,
         members: "MaxTokenTTL? Name Type DisplayName? Description? TokenLocality? Config:null CreateIndex:0 "
-            + "ModifyIndex:0 NamespaceRules? Namespace? Partition? TokenNameFormat?")
+            + "ModifyIndex:0 NamespaceRules? Namespace? Partition? TokenNameFormat?"
+    )
 
     static let bindingRule = ACLKind(
-        record: .bindingRule, required: ["method", "bind-type", "bind-name"],
+        record: .bindingRule,
+        required: ["method", "bind-type", "bind-name"],
         fields: [
             Field(flag: "method", member: "AuthMethod", isFixed: true),
             Field(flag: "selector", member: "Selector", canClear: true),
@@ -100,9 +121,11 @@ struct ACLKind {
         ],
         rows: [
             "ID", "Partition", "Namespace", "AuthMethod", "Description", "BindType", "BindName", "BindVars", "Selector",
-        ], heading: "ID",
+        ],
+        heading: "ID",
         members: "ID Description AuthMethod Selector BindType BindName BindVars? CreateIndex:0 ModifyIndex:0 "
-            + "Namespace? Partition?")
+            + "Namespace? Partition?"
+    )
 }
 
 extension ACLKind {
@@ -115,7 +138,9 @@ extension ACLKind {
     var path: String { "/v1/acl/" + word }
     var listPath: String { "/v1/acl/" + Self.hyphenated(plural) }
 
-    private static func hyphenated(_ name: String) -> String { name.split(separator: " ").joined(separator: "-") }
+    private static func hyphenated(_ name: String) -> String {
+        name.split(separator: " ").joined(separator: "-")
+    }
 
     /// The error if the flags do not select a record.
     func complaint(_ command: String) -> String {
@@ -124,11 +149,15 @@ extension ACLKind {
             let article = name.hasPrefix("a") ? "an" : "a"
             return "Cannot update \(article) \(name) without specifying the \(flag) parameter"
         }
+
         if record == .policy || record == .role {
             return "Must specify \(record == .role && command == "delete" ? "" : "either ")the -id or -name parameters"
         }
+
         return "Must specify the \(flag) parameter" + (record == .bindingRule && command == "read" ? "." : "")
     }
 
-    var allFields: [Field] { fields + [Field(flag: "description", member: "Description", canClear: record == .policy)] }
+    var allFields: [Field] {
+        fields + [Field(flag: "description", member: "Description", canClear: record == .policy)]
+    }
 }

@@ -9,34 +9,62 @@ extension ACLRecords {
     func record(changing current: JSONValue?) throws -> JSONValue {
         let kept = [kind.id] + kind.fields.filter(\.isFixed).map(\.member)
         var record = current ?? .object([])
-        if call.isOn("no-merge") { record = .object(record.members.filter { kept.contains($0.name) }) }
+        if call.isOn("no-merge") {
+            record = .object(record.members.filter { kept.contains($0.name) })
+        }
+
         for field in kind.allFields where current == nil || !field.isFixed {
             var text = call.values[field.flag] ?? field.standard
-            if field.type == "duration", (Duration(goText: text) ?? .zero) <= .zero { text = "" }
+            if field.type == "duration", (Duration(goText: text) ?? .zero) <= .zero {
+                text = ""
+            }
+
             if field.flag == "rules" {
                 let action = current == nil ? "Error loading rules" : "Error loading data source"
-                text = String(decoding: try call.explaining(action) { try Text.load(text) }, as: UTF8.self)
+                text = String(
+                    decoding: try call.explaining(action) { try Text.load(text) },
+                    as: UTF8.self
+                )
             }
+
             if !text.isEmpty || field.canClear && call.values[field.flag] != nil {
                 record = record.setting(field.member, to: .string(text))
             }
         }
+
         switch kind.record {
-        case .authMethod: return record.setting("Config", to: try configuration(of: record, isNew: current == nil))
+        case .authMethod:
+            return record.setting("Config", to: try configuration(of: record, isNew: current == nil))
         case .policy:
             let datacenters = call.list("valid-datacenter").map { JSONValue.string($0) }
             return datacenters.isEmpty ? record : record.setting("Datacenters", to: .array(datacenters))
         case .role, .token:
-            if call.isOn("local") { record = record.setting("Local", to: .bool(true)) }
+            if call.isOn("local") {
+                record = record.setting("Local", to: .bool(true))
+            }
+
             for (name, member) in [("service", "ServiceIdentities"), ("node", "NodeIdentities")] {
-                record = record.setting(member, to: .array(try identities(name, known: record.list(member))))
+                record = record.setting(
+                    member,
+                    to: .array(try identities(name, known: record.list(member)))
+                )
             }
+
             for (other, member) in [(ACLKind.policy, "Policies"), (.role, "Roles")] {
-                record = record.setting(member, to: .array(try links(to: other, known: record.list(member))))
+                record = record.setting(
+                    member,
+                    to: .array(try links(to: other, known: record.list(member)))
+                )
             }
-            let templates = try templatedPolicies(known: record.list("TemplatedPolicies"), isNew: current == nil)
+
+            let templates = try templatedPolicies(
+                known: record.list("TemplatedPolicies"),
+                isNew: current == nil
+            )
+
             return record.setting("TemplatedPolicies", to: .array(templates))
-        case .bindingRule: return try settingVariables(of: record, isNew: current == nil)
+        case .bindingRule:
+            return try settingVariables(of: record, isNew: current == nil)
         }
     }
 
@@ -46,9 +74,14 @@ extension ACLRecords {
         // Consul looks at the flag, even if the rule has a type already.
         if call.values["bind-type"] == "templated-policy" {
             return variables.isEmpty
-                ? rule : rule.setting("BindVars", to: JSONValue.object(variables).templateVariables)
+                ? rule
+                : rule.setting("BindVars", to: JSONValue.object(variables).templateVariables)
         }
-        if variables.isEmpty || !isNew && !call.isOn("no-merge") { return rule.setting("BindVars", to: .null) }
+
+        if variables.isEmpty || !isNew && !call.isOn("no-merge") {
+            return rule.setting("BindVars", to: .null)
+        }
+
         let action = isNew ? "Cannot specify -bind-vars" : "-bind-vars cannot be specified"
         throw call.misuse("\(action) when -bind-type is not templated-policy", gap: "\n")
     }
@@ -61,23 +94,29 @@ extension ACLRecords {
                 "Cannot combine the use of \(kind.record == .token ? "-" : "")append-templated-policy flags with "
                     + "replace-templated-policy. To set or overwrite existing templated policies, use "
                     + "-replace-templated-policy or -replace-templated-policy-file. To append to existing templated "
-                    + "policies, use -append-templated-policy or -append-templated-policy-file.")
+                    + "policies, use -append-templated-policy or -append-templated-policy-file."
+            )
         }
+
         let flag = (isNew ? "" : appends ? "append-" : "replace-") + "templated-policy"
         let new = try call.templatedPolicies(named: flag, orIn: flag + "-file")
         return replaces ? new : known + new
     }
 
     private func links(to other: ACLKind, known: [JSONValue]) throws -> [JSONValue] {
-        let (name, plural) = (other.name, other.plural)
+        let name = other.name
+        let plural = other.plural
         let given = (ids: call.list("\(name)-id"), names: call.list("\(name)-name"))
         let added = (ids: call.list("append-\(name)-id"), names: call.list("append-\(name)-name"))
         let isMerged = call.isOn("merge-\(plural)")
+
         if isMerged {
             Terminal.printError(
                 "merge-\(plural) is deprecated and will be removed in a future Consul version. "
-                    + "Use `append-\(name)-name` or `append-\(name)-id` instead.")
+                    + "Use `append-\(name)-name` or `append-\(name)-id` instead."
+            )
         }
+
         if isMerged || kind.record == .role {
             let new = try links(to: other, given).filter { new in
                 !known.contains { $0["ID"] == new["ID"] || $0["Name"] == new["Name"] }
@@ -86,21 +125,32 @@ extension ACLRecords {
             return known
                 + (other.record == .policy ? new : new.map { ["Name": .string($0.text("ID") + $0.text("Name"))] })
         }
-        if (given.ids + given.names).isEmpty { return known + (try links(to: other, added)) }
+
+        if (given.ids + given.names).isEmpty {
+            return known + (try links(to: other, added))
+        }
+
         guard (added.ids + added.names).isEmpty else {
             throw CommandError(
                 "Cannot combine the use of \(name)-id/\(name)-name flags with append- variants. To set or overwrite "
                     + "existing \(plural), use -\(name)-id or -\(name)-name. To append to existing \(plural), "
-                    + "use -append-\(name)-id or -append-\(name)-name.")
+                    + "use -append-\(name)-id or -append-\(name)-name."
+            )
         }
+
         return try links(to: other, given)
     }
 
-    private func links(to other: ACLKind, _ given: (ids: [String], names: [String])) throws -> [JSONValue] {
+    private func links(
+        to other: ACLKind,
+        _ given: (ids: [String], names: [String])
+    ) throws -> [JSONValue] {
         try given.names.map { ["ID": "", "Name": .string($0)] }
             + given.ids.map { id in
                 // Consul forgets the ID in this message.
-                let id = try call.explaining("Error resolving \(other.name) ID ") { try self.id(from: id, of: other) }
+                let id = try call.explaining("Error resolving \(other.name) ID ") {
+                    try self.id(from: id, of: other)
+                }
                 return ["ID": .string(id), "Name": ""]
             }
     }
@@ -110,14 +160,20 @@ extension ACLRecords {
     /// - Parameter name: `service` or `node`.
     private func identities(_ name: String, known: [JSONValue]) throws -> [JSONValue] {
         let flag = "\(name)-identity"
-        let (given, added) = (call.list(flag), call.list("append-" + flag))
+        let given = call.list(flag)
+        let added = call.list("append-" + flag)
         if !given.isEmpty, !added.isEmpty {
             throw CommandError(
                 "Cannot combine the use of \(flag) flag with append-\(flag). To set or overwrite existing \(name) "
-                    + "identities, use -\(flag). To append to existing \(name) identities, use -append-\(flag).")
+                    + "identities, use -\(flag). To append to existing \(name) identities, use -append-\(flag)."
+            )
         }
+
         let new = try (given + added).map { try Self.identity($0, name) }
-        if kind.record == .token, added.isEmpty, !call.isOn("merge-\(name)-identities") { return new }
+        if kind.record == .token, added.isEmpty, !call.isOn("merge-\(name)-identities") {
+            return new
+        }
+
         return new.reduce(into: known) { known, identity in
             let member = name == "service" ? "ServiceName" : "NodeName"
             let index = known.firstIndex { $0[member] == identity[member] }
@@ -134,12 +190,18 @@ extension ACLRecords {
     private static func identity(_ text: String, _ name: String) throws -> JSONValue {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false).map { JSONValue.string(String($0)) }
         switch (name, parts.count) {
-        case ("service", 1): return ["ServiceName": parts[0]]
+        case ("service", 1):
+            return ["ServiceName": parts[0]]
         case ("service", 2):
             let datacenters = parts[1].text.split(separator: ",", omittingEmptySubsequences: false)
-            return ["ServiceName": parts[0], "Datacenters": .array(datacenters.map { .string(String($0)) })]
-        case ("node", 2): return ["NodeName": parts[0], "Datacenter": parts[1]]
-        default: throw CommandError("Malformed -\(name)-identity argument: \(GoQuote.quote(text))")
+            return [
+                "ServiceName": parts[0],
+                "Datacenters": .array(datacenters.map { .string(String($0)) }),
+            ]
+        case ("node", 2):
+            return ["NodeName": parts[0], "Datacenter": parts[1]]
+        default:
+            throw CommandError("Malformed -\(name)-identity argument: \(GoQuote.quote(text))")
         }
     }
 
@@ -149,29 +211,42 @@ extension ACLRecords {
             guard call.lacks("kubernetes-host", "kubernetes-ca-cert", "kubernetes-service-account-jwt") else {
                 throw CommandError("Cannot use command line arguments with '-config' flag\(isNew ? "s" : "")")
             }
-            let text = try call.explaining("Error loading configuration file") { try Text.load(call.text("config")) }
+
+            let text = try call.explaining("Error loading configuration file") {
+                try Text.load(call.text("config"))
+            }
             let what = isNew ? "Error parsing JSON configuration file" : "Error parsing JSON for auth method config"
             configuration = try call.explaining(what) {
                 try JSONValue(parsing: text).object(as: "map[string]interface {}")
             }
         }
+
         guard method.text("Type") == "kubernetes" else { return configuration }
+
         for (flag, member) in [
-            ("kubernetes-host", "Host"), ("kubernetes-ca-cert", "CACert"),
+            ("kubernetes-host", "Host"),
+            ("kubernetes-ca-cert", "CACert"),
             ("kubernetes-service-account-jwt", "ServiceAccountJWT"),
         ] {
             guard !call.lacks(flag) else {
-                if isNew || call.isOn("no-merge") { throw CommandError("Missing required '-\(flag)' flag") }
+                if isNew || call.isOn("no-merge") {
+                    throw CommandError("Missing required '-\(flag)' flag")
+                }
                 continue
             }
+
             var text = call.text(flag)
             if member == "CACert" {
                 let bytes = try call.explaining("Invalid '-\(flag)' value") { try Text.load(text) }
-                if bytes.isEmpty { throw CommandError("Kubernetes CA Cert is empty") }
+                if bytes.isEmpty {
+                    throw CommandError("Kubernetes CA Cert is empty")
+                }
                 text = String(decoding: bytes, as: UTF8.self)
             }
+
             configuration = configuration.setting(member, to: .string(text))
         }
+
         return configuration
     }
 }

@@ -17,15 +17,30 @@ struct ACLRecords {
 
     /// Completes an ID of which the user gave the beginning.
     func id(from prefix: String, of kind: ACLKind) throws -> String {
-        if let id = kind.aliases[prefix] { return id }
-        if prefix.utf8.count == 36 { return prefix }
-        let ids = try consul.get(kind.listPath).elements.map { $0.text(kind.id) }.filter { $0.hasPrefix(prefix) }
+        if let id = kind.aliases[prefix] {
+            return id
+        }
+        if prefix.utf8.count == 36 {
+            return prefix
+        }
+
+        let ids = try consul.get(kind.listPath).elements
+            .map { $0.text(kind.id) }
+            .filter { $0.hasPrefix(prefix) }
         let name = kind.record == .bindingRule ? "rule" : kind.name
-        if ids.count > 1 { throw CommandError("Partial \(name) ID is not unique") }
-        if let id = ids.first { return id }
+
+        if ids.count > 1 {
+            throw CommandError("Partial \(name) ID is not unique")
+        }
+        if let id = ids.first {
+            return id
+        }
+
         throw CommandError(
             kind.record == .bindingRule
-                ? "no such rule ID with prefix: \(prefix): ACL not found" : "No such \(name) ID with prefix: \(prefix)")
+                ? "no such rule ID with prefix: \(prefix): ACL not found"
+                : "No such \(name) ID with prefix: \(prefix)"
+        )
     }
 
     /// The ID of the record that the flags select.
@@ -40,14 +55,27 @@ struct ACLRecords {
             Terminal.printError(
                 command == "clone"
                     ? "The -id parameter is deprecated. \(advice) instead."
-                    : "\(advice) to specify token by Accessor ID" + (command == "delete" ? "." : ""))
+                    : "\(advice) to specify token by Accessor ID" + (command == "delete" ? "." : "")
+            )
+
             prefix = call.text("id")
         }
-        if prefix.isEmpty, name.isEmpty { throw CommandError(kind.complaint(command)) }
-        if kind.id == "Name" { return name }
+
+        if prefix.isEmpty, name.isEmpty {
+            throw CommandError(kind.complaint(command))
+        }
+        if kind.id == "Name" {
+            return name
+        }
+
         return try call.explaining("Error determining \(kind.name) \(command == "clone" ? "Accessor " : "")ID") {
-            if !prefix.isEmpty { return try id(from: prefix, of: kind) }
-            if let record = try find(named: name) { return record.text("ID") }
+            if !prefix.isEmpty {
+                return try id(from: prefix, of: kind)
+            }
+            if let record = try find(named: name) {
+                return record.text("ID")
+            }
+
             throw CommandError("No such \(kind.name) with name\(kind.record == .policy ? ":" : "") \(name)")
         }
     }
@@ -74,7 +102,11 @@ struct ACLRecords {
     }
 
     func create() throws {
-        try put(kind.path, kind.json(of: try record(changing: nil)), orFail: "Failed to create new \(kind.name)")
+        try put(
+            kind.path,
+            kind.json(of: try record(changing: nil)),
+            orFail: "Failed to create new \(kind.name)"
+        )
     }
 
     func update() throws {
@@ -84,26 +116,36 @@ struct ACLRecords {
             kind.record == .policy ? "Error reading \(name)" : "Error when retrieving current \(kind.name)"
         ) { try find(id) }
         guard let current else { throw missing(id, isNamed: kind.id == "Name") }
-        if kind.record == .bindingRule, call.isOn("no-merge") { try call.require(["bind-type", "bind-name"], kind) }
+
+        if kind.record == .bindingRule, call.isOn("no-merge") {
+            try call.require(["bind-type", "bind-name"], kind)
+        }
+
         var record = try record(changing: current)
         // Consul does not complete the ID here.
-        if kind.record == .role, call.isOn("no-merge") { record = record.setting("ID", to: .string(call.text("id"))) }
+        if kind.record == .role, call.isOn("no-merge") {
+            record = record.setting("ID", to: .string(call.text("id")))
+        }
+
         try put(
-            "\(kind.path)/\(record.text(kind.id))", kind.json(of: record),
-            orFail: kind.record == .token ? "Failed to update token \(id)" : "Error updating \(name)")
+            "\(kind.path)/\(record.text(kind.id))",
+            kind.json(of: record),
+            orFail: kind.record == .token ? "Failed to update token \(id)" : "Error updating \(name)"
+        )
     }
 
     func delete() throws {
         let id = try selected("delete")
         let name = GoQuote.quote(id)
         try call.explaining("Error deleting \(kind.name) \(name)") {
-            do { try consul.delete("\(kind.path)/\(id)".escaped) } catch let refusal as ConsulClient.Refusal
-                where kind.record == .policy
-            {
+            do {
+                try consul.delete("\(kind.path)/\(id)".escaped)
+            } catch let refusal as ConsulClient.Refusal where kind.record == .policy {
                 // Consul closes this answer before it reads the reason.
                 throw ConsulClient.Refusal(status: refusal.status, text: "")
             }
         }
+
         Terminal.print("\(kind.title) \(name) deleted successfully")
     }
 
@@ -111,8 +153,12 @@ struct ACLRecords {
         let showsMeta = call.isOn("meta")
         if case .array(let records) = answer {
             let json = records.map { kind.json(of: $0, isListed: true) }
-            return try call.show(json: .array(json), text: kind.text(ofList: records, showsMeta: showsMeta))
+            return try call.show(
+                json: .array(json),
+                text: kind.text(ofList: records, showsMeta: showsMeta)
+            )
         }
+
         try call.show(json: kind.json(of: answer), text: kind.text(of: answer, showsMeta: showsMeta))
     }
 }
@@ -133,41 +179,67 @@ extension ACLKind {
     func json(of record: JSONValue, isListed: Bool = false) -> JSONValue {
         var members = members.split(separator: " ")
         // In lists, the name of a token comes first.
-        if isListed, self.record == .token { members = ["Name?"] + members.filter { $0 != "Name?" } }
+        if isListed, self.record == .token {
+            members = ["Name?"] + members.filter { $0 != "Name?" }
+        }
+
         return .object(
             members.compactMap { member in
                 let parts = member.split(separator: ":")
                 let isOptional = member.hasSuffix("?")
                 let name = String(isOptional ? parts[0].dropLast() : parts[0])
+
                 // Lists leave out what can be long.
-                if isListed, ["Rules", "Config", "TokenNameFormat"].contains(name) { return nil }
+                if isListed, ["Rules", "Config", "TokenNameFormat"].contains(name) {
+                    return nil
+                }
+
                 if let value = record[name], value != .null {
-                    if isOptional, value == .string("") || value == .array([]) { return nil }
+                    if isOptional, value == .string("") || value == .array([]) {
+                        return nil
+                    }
+
                     switch name {
                     case "BindVars": return (name, value.templateVariables)
                     case "TemplatedPolicies": return (name, .array(value.elements.map(\.templatedPolicy)))
                     default: return (name, value)
                     }
                 }
-                if isOptional { return nil }
+
+                if isOptional {
+                    return nil
+                }
+
                 return (name, parts.count > 1 ? JSONValue.reading(Array(parts[1].utf8)) ?? .null : .string(""))
-            })
+            }
+        )
     }
 
     func text(ofList records: [JSONValue], showsMeta: Bool) -> String {
-        guard let heading else { return records.map { text(of: $0, showsMeta: showsMeta) }.joined(separator: "\n") }
-        return records.map { record in
-            let lines = rows(of: record, isListed: true, showsMeta: showsMeta) + Self.grants(of: record)
-            return record.text(heading) + ":\n" + lines.map { "   \($0)\n" }.joined()
-        }.joined()
+        guard let heading else {
+            return records.map { text(of: $0, showsMeta: showsMeta) }.joined(separator: "\n")
+        }
+
+        return
+            records
+            .map { record in
+                let lines = rows(of: record, isListed: true, showsMeta: showsMeta) + Self.grants(of: record)
+                return record.text(heading) + ":\n" + lines.map { "   \($0)\n" }.joined()
+            }
+            .joined()
     }
 
     func text(of record: JSONValue, showsMeta: Bool) -> String {
-        let text = (rows(of: record, showsMeta: showsMeta) + Self.grants(of: record)).map { $0 + "\n" }.joined()
+        let text = (rows(of: record, showsMeta: showsMeta) + Self.grants(of: record))
+            .map { $0 + "\n" }
+            .joined()
         switch self.record {
-        case .policy: return text + "Rules:\n" + record.text("Rules")
-        case .authMethod: return text + "Config:\n" + (record["Config"] ?? .null).pretty(indentation: "  ")
-        case .token, .role, .bindingRule: return text
+        case .policy:
+            return text + "Rules:\n" + record.text("Rules")
+        case .authMethod:
+            return text + "Config:\n" + (record["Config"] ?? .null).pretty(indentation: "  ")
+        case .token, .role, .bindingRule:
+            return text
         }
     }
 
@@ -177,13 +249,19 @@ extension ACLKind {
             "Partition", "Namespace", "DisplayName", "MaxTokenTTL", "TokenLocality", "Auth Method", "Expiration Time",
             "BindVars", "TokenNameFormat",
         ]
+
         let hidden = isListed ? [heading, "MaxTokenTTL", "TokenLocality", "TokenNameFormat"] : []
         let width = isListed ? 14 : width
         var labels = rows.filter { !hidden.contains($0) }
-        if showsMeta { labels += (members.contains("Hash") ? ["Hash"] : []) + ["Create Index", "Modify Index"] }
+        if showsMeta {
+            labels += (members.contains("Hash") ? ["Hash"] : []) + ["Create Index", "Modify Index"]
+        }
+
         return labels.compactMap { label in
             let value = Self.value(label, of: record, isListed: isListed)
-            if value.isEmpty, optional.contains(label) { return nil }
+            if value.isEmpty, optional.contains(label) {
+                return nil
+            }
             return "\(label):" + String(repeating: " ", count: max(1, width - label.count - 1)) + value
         }
     }
@@ -192,23 +270,31 @@ extension ACLKind {
         let member = label.filter { $0 != " " }
         let text = record.text(member)
         switch label {
-        case "Datacenters": return record.list(member).map(\.text).joined(separator: ", ")
-        case "Hash": return record.bytes(member).map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
-        case "Auth Method" where !text.isEmpty: return "\(text) (Namespace: \(record.text("AuthMethodNamespace")))"
-        case "Create Time", "Expiration Time": return text.goTime
+        case "Datacenters":
+            return record.list(member).map(\.text).joined(separator: ", ")
+        case "Hash":
+            return record.bytes(member).map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+        case "Auth Method" where !text.isEmpty:
+            return "\(text) (Namespace: \(record.text("AuthMethodNamespace")))"
+        case "Create Time", "Expiration Time":
+            return text.goTime
         case "BindVars":
             let name = record[member]?.templateVariables.text("Name") ?? ""
             return name.isEmpty ? "" : "\n\(isListed ? " " : "")     - Name: \(name)"
-        default: return text
+        default:
+            return text
         }
     }
 
     /// The lines with the policies, roles and identities of a token or role.
     private static func grants(of record: JSONValue) -> [String] {
         let sections = [
-            ("Policies", "Policies"), ("Roles", "Roles"), ("Service Identities", "ServiceIdentities"),
+            ("Policies", "Policies"),
+            ("Roles", "Roles"),
+            ("Service Identities", "ServiceIdentities"),
             ("Node Identities", "NodeIdentities"),
         ]
+
         return sections.flatMap { title, member in
             let lines = record.list(member).map { item in
                 "   " + (item["ID"] == nil ? item.identityText : "\(item.text("ID")) - \(item.text("Name"))")
@@ -228,7 +314,9 @@ extension ACLKind {
 extension JSONValue {
     /// A service or node identity as text: `web (Datacenters: all)`.
     var identityText: String {
-        if self["NodeName"] != nil { return "\(text("NodeName")) (Datacenter: \(text("Datacenter")))" }
+        if self["NodeName"] != nil {
+            return "\(text("NodeName")) (Datacenter: \(text("Datacenter")))"
+        }
         return "\(text("ServiceName")) (Datacenters: \(datacenters))"
     }
 

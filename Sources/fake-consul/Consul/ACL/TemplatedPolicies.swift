@@ -11,9 +11,16 @@ extension CommandCall {
     func templatedPolicies(named flag: String, orIn file: String) throws -> [JSONValue] {
         var policies: [JSONValue] = []
         if let name = given(flag) {
-            policies.append(.some(("TemplateName", .string(name)), ("TemplateVariables", try templateVariables())))
+            policies.append(
+                .some(
+                    ("TemplateName", .string(name)),
+                    ("TemplateVariables", try templateVariables())
+                )
+            )
         }
+
         guard let file = given(file) else { return policies }
+
         let text = String(decoding: try Text.load("@" + file), as: UTF8.self)
         let isJSON = text.trimmed.hasPrefix("{")
         let document = isJSON ? try JSONValue(parsing: Array(text.utf8)) : try HCL.decode(text)
@@ -24,6 +31,7 @@ extension CommandCall {
                 }
             }
         }
+
         return policies
     }
 
@@ -36,6 +44,7 @@ extension CommandCall {
             }
             variables.append((parts[0], .string(parts[1])))
         }
+
         return variables.isEmpty ? nil : JSONValue.object(variables).templateVariables
     }
 
@@ -50,7 +59,13 @@ extension CommandCall {
 
 extension JSONValue {
     /// The values of a block, which can occur several times.
-    fileprivate var occurrences: [JSONValue] { if case .array(let elements) = self { elements } else { [self] } }
+    fileprivate var occurrences: [JSONValue] {
+        if case .array(let elements) = self {
+            elements
+        } else {
+            [self]
+        }
+    }
 
     /// The variables of a templated policy as Consul's client writes them. Users and servers can write `name`.
     var templateVariables: JSONValue {
@@ -60,35 +75,51 @@ extension JSONValue {
     /// A templated policy as Consul's client writes it.
     var templatedPolicy: JSONValue {
         .some(
-            ("TemplateName", self["TemplateName"]), ("TemplateVariables", self["TemplateVariables"]?.templateVariables),
-            ("Datacenters", self["Datacenters"]))
+            ("TemplateName", self["TemplateName"]),
+            ("TemplateVariables", self["TemplateVariables"]?.templateVariables),
+            ("Datacenters", self["Datacenters"])
+        )
     }
 }
 
 extension Subcommand {
-    static let templatedPolicies = consulGroup("acl templated-policy", [listTemplates, previewTemplate, readTemplate])
+    static let templatedPolicies = consulGroup(
+        "acl templated-policy",
+        [listTemplates, previewTemplate, readTemplate]
+    )
 
     private static let listTemplates: Subcommand = consul("acl templated-policy list") { call in
-        let templates = try call.ask("/v1/acl/templated-policies", or: "Failed to retrieve the templated policies list")
+        let templates = try call.ask(
+            "/v1/acl/templated-policies",
+            or: "Failed to retrieve the templated policies list"
+        )
         try call.show(template: templates, templates.sortedMembers.map { $0.name + "\n" }.joined())
     }
 
     private static let readTemplate: Subcommand = consul("acl templated-policy read") { call in
-        guard let name = call.given("name") else { throw CommandError("Must specify the -name parameter") }
+        guard let name = call.given("name") else {
+            throw CommandError("Must specify the -name parameter")
+        }
+
         let consul = try call.consul()
         let template = try call.explaining("Error reading templated policy \(GoQuote.quote(name))") {
             try consul.find("/v1/acl/templated-policy/name/" + name.escaped)
         }
-        guard let template else { throw CommandError("Templated policy not found with name \(GoQuote.quote(name))") }
+        guard let template else {
+            throw CommandError("Templated policy not found with name \(GoQuote.quote(name))")
+        }
+
         try call.show(template: template, description(of: template, showsMeta: call.isOn("meta")))
     }
 
     private static func description(of template: JSONValue, showsMeta: Bool) -> String {
         let name = template.text("TemplateName")
         let variable = [
-            "builtin/service": ("The name of the service", "api"), "builtin/node": ("The node name", "node-1"),
+            "builtin/service": ("The name of the service", "api"),
+            "builtin/node": ("The node name", "node-1"),
             "builtin/api-gateway": ("The api gateway service name", "api-gateway"),
         ][name]
+
         let text = """
             Name:            \(name)
             Description:     \(template.text("Description"))
@@ -97,7 +128,9 @@ extension Subcommand {
             \tconsul acl token create -templated-policy \(name)\(variable.map { " -var name:\($0.1)" } ?? "")
 
             """
+
         guard showsMeta else { return text }
+
         let schema = template.text("Schema")
         return text + (schema.isEmpty ? "" : "Schema:\n\(schema)\n\n") + "Raw Template:\n\(template.text("Template"))\n"
     }
@@ -106,14 +139,19 @@ extension Subcommand {
         if call.lacks("name", "file") {
             throw CommandError("Cannot preview a templated policy without specifying -name or -file")
         }
+
         let policies = try ACLRecords(.policy, call)
         let templates = try call.templatedPolicies(named: "name", orIn: "file")
-        guard templates.count == 1 else { throw CommandError("Can only preview a single templated policy at a time.") }
+        guard templates.count == 1 else {
+            throw CommandError("Can only preview a single templated policy at a time.")
+        }
+
         let path = "/v1/acl/templated-policy/preview/" + templates[0].text("TemplateName")
         let answer = try call.explaining("Failed to generate the templated policy preview") {
             let variables = templates[0]["TemplateVariables"] ?? .null
             return try policies.consul.send("POST", path.escaped, [], variables.json)
         }
+
         try policies.show(JSONValue.reading(answer.body) ?? .null)
     }
 }
@@ -128,11 +166,21 @@ struct ExpandedToken {
             let records = token.list(name).map { kind.json(of: $0) }
             return (name: name, value: records.isEmpty ? JSONValue.null : .array(records))
         }
+
         for name in [
-            "NamespaceDefaultPolicyIDs", "NamespaceDefaultRoleIDs", "AgentACLDefaultPolicy", "AgentACLDownPolicy",
+            "NamespaceDefaultPolicyIDs",
+            "NamespaceDefaultRoleIDs",
+            "AgentACLDefaultPolicy",
+            "AgentACLDownPolicy",
             "ResolvedByAgent",
-        ] { members.append((name, token[name] ?? .null)) }
-        if case .object(let plain) = ACLKind.token.json(of: token) { members += plain }
+        ] {
+            members.append((name, token[name] ?? .null))
+        }
+
+        if case .object(let plain) = ACLKind.token.json(of: token) {
+            members += plain
+        }
+
         return .object(members)
     }
 
@@ -168,17 +216,22 @@ struct ExpandedToken {
 
     private func grants(of record: JSONValue, _ indentation: String) -> String {
         let sections = [
-            ("Policies", "Policies"), ("Service Identities", "ServiceIdentities"),
-            ("Node Identities", "NodeIdentities"), ("Templated Policies", "TemplatedPolicies"),
+            ("Policies", "Policies"),
+            ("Service Identities", "ServiceIdentities"),
+            ("Node Identities", "NodeIdentities"),
+            ("Templated Policies", "TemplatedPolicies"),
         ]
+
         // Consul doesn't print the templated policies of roles.
-        return sections.prefix(indentation.isEmpty ? 4 : 3).map { title, member in
-            let texts = record.list(member).map { item in
-                let lines = Self.lines(member == "Policies" ? policy(item) : synthetic(item))
-                return lines.map { "\(indentation)\t\($0)" }.joined(separator: "\n") + "\n\n"
+        return sections.prefix(indentation.isEmpty ? 4 : 3)
+            .map { title, member in
+                let texts = record.list(member).map { item in
+                    let lines = Self.lines(member == "Policies" ? policy(item) : synthetic(item))
+                    return lines.map { "\(indentation)\t\($0)" }.joined(separator: "\n") + "\n\n"
+                }
+                return texts.isEmpty ? "" : "\(indentation)\(title):\n" + texts.joined()
             }
-            return texts.isEmpty ? "" : "\(indentation)\(title):\n" + texts.joined()
-        }.joined()
+            .joined()
     }
 
     private func policy(_ link: JSONValue) -> String {
@@ -196,9 +249,15 @@ struct ExpandedToken {
     }
 
     /// Indents all lines of some rules but the first.
-    private static func indented(_ rules: String) -> String { lines(rules).joined(separator: "\n\t\t") }
+    private static func indented(_ rules: String) -> String {
+        lines(rules).joined(separator: "\n\t\t")
+    }
 
     private static func lines(_ text: String) -> [String] {
-        text.utf8.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false).map { String(Substring($0)) }
+        text.utf8.split(
+            separator: UInt8(ascii: "\n"),
+            omittingEmptySubsequences: false
+        )
+        .map { String(Substring($0)) }
     }
 }

@@ -55,6 +55,7 @@ struct PlanAnswer: Sendable {
     var json: JSONValue { JSONValue.reading(Array(text.utf8)) ?? .null }
     /// True if a write was carried out.
     var isTrue: Bool { status == 200 && text.hasPrefix("true") }
+
     /// The error message for any status but 200.
     var failure: String? {
         status == 200 ? nil : status == 0 ? text : "\(ConsulClient.Refusal(status: status, text: text))"
@@ -78,36 +79,60 @@ extension CommandPlan {
     mutating func handle(_ event: CommandEvent, at now: Instant) -> [CommandAction] {
         agenda.now = now
         switch event {
-        case .began: begin()
-        case .answered(let answer, let question): agenda.pending.removeValue(forKey: question)?(&self, answer)
-        case .alarm: break
-        case .childBegan(let id): agenda.child = id
+        case .began:
+            begin()
+        case .answered(let answer, let question):
+            agenda.pending.removeValue(forKey: question)?(&self, answer)
+        case .alarm:
+            break
+        case .childBegan(let id):
+            agenda.child = id
         case .childEnded(let failure):
             agenda.child = nil
             childEnded(failure)
-        case .interrupted: interrupted()
+        case .interrupted:
+            interrupted()
         }
-        while let due = agenda.timers.firstIndex(where: { $0.time <= now }) { agenda.timers.remove(at: due).act(&self) }
+
+        while let due = agenda.timers.firstIndex(where: { $0.time <= now }) {
+            agenda.timers.remove(at: due).act(&self)
+        }
         defer { agenda.actions = [] }
         return agenda.actions
     }
 
-    mutating func act(_ action: CommandAction) { agenda.actions.append(action) }
+    mutating func act(_ action: CommandAction) {
+        agenda.actions.append(action)
+    }
 
     mutating func wait(_ time: Duration, then act: @escaping (inout Self) -> Void) {
         agenda.timers.append((agenda.now + time, act))
     }
 
     /// Drops all pending answers and waits.
-    mutating func forget() { (agenda.pending, agenda.timers) = ([:], []) }
+    mutating func forget() {
+        agenda.pending = [:]
+        agenda.timers = []
+    }
 
     mutating func ask(
-        _ method: String, _ path: String, _ query: ConsulClient.Query = [], _ body: JSONValue? = nil,
-        patience: Duration = .seconds(30), then act: @escaping (inout Self, PlanAnswer) -> Void
+        _ method: String,
+        _ path: String,
+        _ query: ConsulClient.Query = [],
+        _ body: JSONValue? = nil,
+        patience: Duration = .seconds(30),
+        then act: @escaping (inout Self, PlanAnswer) -> Void
     ) {
         agenda.questions += 1
         agenda.pending[agenda.questions] = act
-        let question = PlanQuestion(method: method, path: path, query: query, body: body, patience: patience)
+        let question = PlanQuestion(
+            method: method,
+            path: path,
+            query: query,
+            body: body,
+            patience: patience
+        )
+
         self.act(.ask(question, number: agenda.questions))
     }
 
@@ -116,7 +141,10 @@ extension CommandPlan {
     /// If the answer comes at once although the index has not moved on, it is held back for a second. So no agent can
     /// drive a plan into a busy loop.
     mutating func follow(
-        _ path: String, _ query: ConsulClient.Query, after index: UInt64?, upTo time: Duration,
+        _ path: String,
+        _ query: ConsulClient.Query,
+        after index: UInt64?,
+        upTo time: Duration,
         then act: @escaping (inout Self, PlanAnswer) -> Void
     ) {
         let asked = agenda.now
@@ -124,6 +152,7 @@ extension CommandPlan {
         let index = index.map { max(1, $0) }
         let query =
             query + (index.map { [("index", "\($0)")] } ?? []) + [("wait", "\(max(1, time.nanoseconds / 1_000_000))ms")]
+
         // The agent adds up to a sixteenth to the time.
         ask("GET", path, query, patience: time * 17 / 16 + .seconds(15)) { plan, answer in
             let isIdle = answer.index <= index ?? 0 && plan.agenda.now - asked < .seconds(1)
@@ -144,7 +173,13 @@ final class PlanRunner: @unchecked Sendable {
     private var alarm: EventID?
     private var status: Int32?
 
-    init(_ plan: some CommandPlan, _ call: CommandCall, _ consul: ConsulClient, command: [String], verb: String) {
+    init(
+        _ plan: some CommandPlan,
+        _ call: CommandCall,
+        _ consul: ConsulClient,
+        command: [String],
+        verb: String
+    ) {
         var plan = plan
         advance = { (plan.handle($0, at: $1), plan.agenda.alarm) }
         self.consul = consul
@@ -163,14 +198,19 @@ final class PlanRunner: @unchecked Sendable {
             let words = status > 0 ? "exit status \(status)" : "signal: \(signal)"
             handle(.childEnded(status == 0 ? nil : "Error \(verb) handler: \(words)"))
         }
+
         loop.later { [self] in handle(.began) }
         loop.run()
         signals.close()
-        if let status, status != 0 { throw CommandError("", status: status) }
+
+        if let status, status != 0 {
+            throw CommandError("", status: status)
+        }
     }
 
     private func handle(_ event: CommandEvent) {
         guard status == nil else { return }
+
         var news: CommandEvent?
         let (actions, time) = advance(event, loop.clock.now)
         for action in actions {
@@ -180,41 +220,73 @@ final class PlanRunner: @unchecked Sendable {
                     let answer = answer(to: question)
                     loop.perform { self.handle(.answered(answer, question: number)) }
                 }
-            case .start(let input, let variables): news = start(input, variables)
-            case .signalChild(let signal): if let child { ChildProcess.send(signal, to: child.id) }
-            case .print(let text): Terminal.print(text)
-            case .printError(let text): Terminal.printError(text)
+            case .start(let input, let variables):
+                news = start(input, variables)
+            case .signalChild(let signal):
+                if let child {
+                    ChildProcess.send(signal, to: child.id)
+                }
+            case .print(let text):
+                Terminal.print(text)
+            case .printError(let text):
+                Terminal.printError(text)
             case .end(let status):
                 self.status = status
                 return loop.stop()
             }
         }
-        if let alarm { loop.cancel(alarm) }
+
+        if let alarm {
+            loop.cancel(alarm)
+        }
+
         alarm = time.map { loop.schedule(at: $0) { [self] in handle(.alarm) } }
-        if let news { handle(news) }
+        if let news {
+            handle(news)
+        }
     }
 
     private func start(_ input: String?, _ variables: [String]) -> CommandEvent {
         // A file, as a pipe would block when it is full.
         let file = input == nil ? nil : tmpfile()
-        defer { if let file { fclose(file) } }
+        defer {
+            if let file {
+                fclose(file)
+            }
+        }
+
         if let input, let file {
             fputs(input, file)
             rewind(file)
         }
+
         do throws(IOError) {
             let child = try ChildProcess(
-                inForeground: childCommand, environment: Environment.all + variables, input: file.map { fileno($0) })
+                inForeground: childCommand,
+                environment: Environment.all + variables,
+                input: file.map { fileno($0) }
+            )
+
             self.child = child
             return .childBegan(processID: child.id)
-        } catch { return .childEnded("Error starting handler: \(error.message)") }
+        } catch {
+            return .childEnded("Error starting handler: \(error.message)")
+        }
     }
 
     private func answer(to question: PlanQuestion) -> PlanAnswer {
         do {
             let answer = try consul.exchange(
-                question.method, question.path, question.query, question.body?.json ?? [], patience: question.patience)
+                question.method,
+                question.path,
+                question.query,
+                question.body?.json ?? [],
+                patience: question.patience
+            )
+
             return PlanAnswer(status: answer.status, index: answer.index, text: answer.text)
-        } catch { return PlanAnswer(status: 0, index: 0, text: error.message) }
+        } catch {
+            return PlanAnswer(status: 0, index: 0, text: error.message)
+        }
     }
 }

@@ -8,7 +8,9 @@ import LibC
 /// Like Consul's, it learns of a lost lock only from its blocking query on the key, never from a failed renewal. So the
 /// child process can run on without the lock, for example after a snapshot is restored.
 struct LockPlan: CommandPlan {
-    enum Phase { case waiting, holding, stopping, releasing }
+    enum Phase {
+        case waiting, holding, stopping, releasing
+    }
 
     let prefix, sessionName: String
     /// How many may hold the lock at a time. From 2 on it is a semaphore.
@@ -45,16 +47,25 @@ struct LockPlan: CommandPlan {
     }
 
     private var isSemaphore: Bool { limit > 1 }
+
     /// Marks the keys, so that locks and semaphores do not mix.
     private var flags: ConsulClient.Parameter {
         ("flags", isSemaphore ? "16210313421097356768" : "3304740253564472344")
     }
 
-    private func key(_ name: String = ".lock") -> String { GoPath.join(prefix, name) }
+    private func key(_ name: String = ".lock") -> String {
+        GoPath.join(prefix, name)
+    }
 
-    private func path(_ key: String) -> String { "/v1/kv/" + key.escaped }
+    private func path(_ key: String) -> String {
+        "/v1/kv/" + key.escaped
+    }
 
-    private mutating func note(_ text: String) { if isVerbose { act(.print(text)) } }
+    private mutating func note(_ text: String) {
+        if isVerbose {
+            act(.print(text))
+        }
+    }
 
     // MARK: Session
 
@@ -69,10 +80,12 @@ struct LockPlan: CommandPlan {
         let body: JSONValue = ["Behavior": .string(behavior), "Name": .string(sessionName), "TTL": "15s"]
         ask("PUT", "/v1/session/create", [], body) { plan, answer in
             guard answer.status == 200 else { return plan.giveUp("failed to create session", answer) }
+
             plan.session = answer.json.text("ID")
             plan.renewed = plan.agenda.now
             plan.renewSession(after: Self.ttl / 2)
             guard plan.isSemaphore else { return plan.look() }
+
             // This key shows that the session is alive.
             let path = plan.path(plan.key(plan.session))
             plan.ask("PUT", path, [("acquire", plan.session), plan.flags]) {
@@ -84,9 +97,12 @@ struct LockPlan: CommandPlan {
     /// Renews the session until it is gone, or no renewal has succeeded for its TTL (`RenewPeriodic`).
     private mutating func renewSession(after pause: Duration) {
         guard agenda.now - renewed <= Self.ttl else { return }
+
         wait(pause) { plan in
             plan.ask("PUT", "/v1/session/renew/" + plan.session) { plan, answer in
-                if answer.status == 404 { return }
+                if answer.status == 404 {
+                    return
+                }
                 guard answer.status == 200 else { return plan.renewSession(after: .seconds(1)) }
                 plan.renewed = plan.agenda.now
                 plan.renewSession(after: Self.ttl / 2)
@@ -101,53 +117,92 @@ struct LockPlan: CommandPlan {
         var time = phase == .holding ? Self.monitorWait : Self.ttl
         if phase == .waiting, timeout > .zero {
             let end = deadline ?? agenda.now + timeout
-            if agenda.now >= end { return interrupted() }
-            (deadline, time) = (end, min(time, end - agenda.now))
+            if agenda.now >= end {
+                return interrupted()
+            }
+            deadline = end
+            time = min(time, end - agenda.now)
         }
+
         // A semaphore has a key for each session, too.
         let (place, query) = isSemaphore ? (prefix, [(name: "recurse", value: "")]) : (key(), [])
         let consistency = phase == .holding ? [(name: "consistent", value: "")] : []
         follow(path(place), query + consistency, after: index, upTo: time) { plan, answer in
             guard let lock = plan.lock(in: answer) else { return plan.readFailed(answer) }
+
             plan.failures = 0
             let isOurs = lock.holders.contains(plan.session)
-            if plan.phase == .holding { return isOurs ? plan.look(after: answer.index) : plan.stop() }
-            if let conflict = lock.conflict { return plan.giveUp(conflict) }
-            if plan.phase == .releasing { return plan.cleanUp(lock) }
-            if isOurs { return plan.hold() }
-            if lock.holders.count >= plan.limit { return plan.look(after: answer.index) }
+            if plan.phase == .holding {
+                return isOurs ? plan.look(after: answer.index) : plan.stop()
+            }
+            if let conflict = lock.conflict {
+                return plan.giveUp(conflict)
+            }
+            if plan.phase == .releasing {
+                return plan.cleanUp(lock)
+            }
+            if isOurs {
+                return plan.hold()
+            }
+            if lock.holders.count >= plan.limit {
+                return plan.look(after: answer.index)
+            }
+
             // The lock-delay: Consul refuses the lock although it is free.
-            if wasRefused, !plan.isSemaphore { return plan.wait(.seconds(5)) { $0.look() } }
+            if wasRefused, !plan.isSemaphore {
+                return plan.wait(.seconds(5)) { $0.look() }
+            }
+
             plan.take(lock)
         }
     }
 
     /// Returns what the keys say; nil for an error.
     private func lock(in answer: PlanAnswer) -> Lock? {
-        if answer.status == 404 { return Lock() }
+        if answer.status == 404 {
+            return Lock()
+        }
+
         guard answer.status == 200 else { return nil }
+
         let pairs = answer.json.elements
         guard let pair = pairs.first(where: { $0["Key"]?.text == key() }) else { return Lock() }
+
         var lock = Lock(modifyIndex: pair["ModifyIndex"]?.text ?? "0")
-        if let session = pair["Session"]?.text, !session.isEmpty { lock.holders = [session] }
+        if let session = pair["Session"]?.text, !session.isEmpty {
+            lock.holders = [session]
+        }
+
         if pair["Flags"]?.text != flags.value {
             lock.conflict = "Existing key does not match \(isSemaphore ? "semaphore" : "lock") use"
         } else if isSemaphore, let value = JSONValue.reading(pair.bytes("Value")) {
             let alive = Set(pairs.compactMap { $0["Session"]?.text })
             lock.holders = alive.filter { value["Holders"]?[$0] != nil }
-            let (theirs, ours) = (value.text("Limit"), "\(limit)")
-            if theirs != ours { lock.conflict = "semaphore limit conflict (lock: \(theirs), local: \(ours))" }
+            let theirs = value.text("Limit")
+            let ours = "\(limit)"
+
+            if theirs != ours {
+                lock.conflict = "semaphore limit conflict (lock: \(theirs), local: \(ours))"
+            }
         }
+
         return lock
     }
 
     private mutating func take(_ lock: Lock) {
-        let holders = lock.holders.union([session]).sorted().map { (name: $0, value: JSONValue.bool(true)) }
+        let holders = lock.holders.union([session]).sorted().map {
+            (name: $0, value: JSONValue.bool(true))
+        }
         let value: JSONValue = ["Limit": .number(limit), "Holders": .object(holders)]
         let mode = isSemaphore ? (name: "cas", value: lock.modifyIndex) : ("acquire", session)
         ask("PUT", path(key()), [mode, flags], isSemaphore ? value : nil) { plan, answer in
-            if answer.isTrue { return plan.hold() }
-            if answer.status == 200 { return plan.look(wasRefused: true) }
+            if answer.isTrue {
+                return plan.hold()
+            }
+            if answer.status == 200 {
+                return plan.look(wasRefused: true)
+            }
+
             plan.giveUp(plan.isSemaphore ? "failed to update lock" : "failed to acquire lock", answer)
         }
     }
@@ -183,11 +238,17 @@ struct LockPlan: CommandPlan {
     }
 
     mutating func childEnded(_ failure: String?) {
-        if let failure { act(.printError(failure)) }
-        if phase == .holding, failure != nil, passesFailure { status = 2 }
+        if let failure {
+            act(.printError(failure))
+        }
+        if phase == .holding, failure != nil, passesFailure {
+            status = 2
+        }
+
         note(phase == .holding ? "Child terminated, releasing lock" : "Child terminated")
         forget()
         phase = .releasing
+
         // Without its own key, a session holds no slot of a semaphore any more.
         let (method, key) = isSemaphore ? ("DELETE", key(session)) : ("PUT", key())
         ask(method, path(key), isSemaphore ? [] : [("release", session), flags]) {
@@ -196,13 +257,19 @@ struct LockPlan: CommandPlan {
     }
 
     mutating func interrupted() {
-        if phase == .holding { stop("Shutdown triggered, killing child") }
-        if phase == .waiting { close("Shutdown triggered or timeout during lock acquisition") }
+        if phase == .holding {
+            stop("Shutdown triggered, killing child")
+        }
+        if phase == .waiting {
+            close("Shutdown triggered or timeout during lock acquisition")
+        }
     }
 
     /// Deletes the lock if nobody uses it.
     private mutating func cleanUp(_ lock: Lock) {
-        if !lock.holders.isEmpty || lock.modifyIndex == "0" { return finish(isClean: lock.holders.isEmpty) }
+        if !lock.holders.isEmpty || lock.modifyIndex == "0" {
+            return finish(isClean: lock.holders.isEmpty)
+        }
         ask("DELETE", path(key()), [("cas", lock.modifyIndex)]) {
             $1.status == 200 ? $0.finish(isClean: $1.isTrue) : $0.giveUp("failed to remove lock", $1)
         }
@@ -221,11 +288,16 @@ struct LockPlan: CommandPlan {
     private mutating func close(_ failure: String? = nil, _ answer: PlanAnswer? = nil) {
         forget()
         phase = .releasing
+
         if let failure {
             act(.printError(failure + (answer.map { ": " + ($0.failure ?? "<nil>") } ?? "")))
             status = 1
         }
+
         guard !session.isEmpty else { return act(.end(status)) }
-        ask("PUT", "/v1/session/destroy/" + session, patience: .seconds(5)) { plan, _ in plan.act(.end(plan.status)) }
+
+        ask("PUT", "/v1/session/destroy/" + session, patience: .seconds(5)) { plan, _ in
+            plan.act(.end(plan.status))
+        }
     }
 }

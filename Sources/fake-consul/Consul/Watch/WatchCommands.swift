@@ -9,17 +9,24 @@ extension Subcommand {
 
     private static let watch: Subcommand = consul("watch", reach: .servers) { call in
         let type = call.values["type"] ?? ""
-        if type.isEmpty { throw call.misuse("Watch type must be specified") }
+        if type.isEmpty {
+            throw call.misuse("Watch type must be specified")
+        }
         if ["connect_roots", "connect_leaf", "agent_service"].contains(type) {
             throw CommandError("Type \(type) is not supported in the CLI tool")
         }
+
         let names = ["filter", "key", "name", "passingonly", "prefix", "service", "state", "tag"]
         var parameters = call.values.filter { names.contains($0.key) && !$0.value.isEmpty }
-        if call.isOn("stale") { parameters["stale"] = "" }
+        if call.isOn("stale") {
+            parameters["stale"] = ""
+        }
+
         if let text = parameters["passingonly"] {
             let isOn = try call.explaining("Failed to parse passingonly flag") { try GoNumber.bool(text) }
             parameters["passingonly"] = isOn ? "true" : "false"
         }
+
         let subject = try WatchSubject(type, parameters, tags: call.list("tag"))
         let consul = try call.consul()
         _ = try call.ask("/v1/status/leader", of: consul, or: "Error querying Consul agent")
@@ -28,22 +35,44 @@ extension Subcommand {
     }
 
     private static let lock: Subcommand = consul("lock", reach: .servers) { call in
-        let (limit, retries) = (try call.integer("n") ?? 1, try call.integer("monitor-retry") ?? 3)
-        if limit <= 0 { throw CommandError("Lock holder limit must be positive") }
-        guard call.arguments.count > 1 else { throw CommandError("Key prefix and child command must be specified") }
+        let limit = try call.integer("n") ?? 1
+        let retries = try call.integer("monitor-retry") ?? 3
+        if limit <= 0 {
+            throw CommandError("Lock holder limit must be positive")
+        }
+
+        guard call.arguments.count > 1 else {
+            throw CommandError("Key prefix and child command must be specified")
+        }
+
         let prefix = String(call.arguments[0].drop { $0 == "/" })
         let timeout = call.duration("timeout") ?? call.duration("try") ?? .zero
-        if timeout < .zero { throw CommandError("Timeout must be positive") }
-        if retries < 0 { throw CommandError("Number for 'monitor-retry' must be >= 0") }
+        if timeout < .zero {
+            throw CommandError("Timeout must be positive")
+        }
+        if retries < 0 {
+            throw CommandError("Number for 'monitor-retry' must be >= 0")
+        }
+
         let child = Array(call.arguments.dropFirst())
         let plan = LockPlan(
             prefix: prefix,
             sessionName: call.given("name") ?? "Consul lock for '\(child.joined(separator: " "))' at '\(prefix)'",
-            limit: limit, retries: retries, timeout: timeout, isVerbose: call.isOn("verbose"),
-            passesStandardInput: call.isOn("pass-stdin"), passesFailure: call.isOn("child-exit-code"))
+            limit: limit,
+            retries: retries,
+            timeout: timeout,
+            isVerbose: call.isOn("verbose"),
+            passesStandardInput: call.isOn("pass-stdin"),
+            passesFailure: call.isOn("child-exit-code")
+        )
+
         let consul = try call.consul()
         _ = try call.ask("/v1/agent/self", of: consul, or: "Error querying Consul agent")
-        if limit > 1, prefix.isEmpty { throw CommandError("Lock setup failed: missing prefix") }
+
+        if limit > 1, prefix.isEmpty {
+            throw CommandError("Lock setup failed: missing prefix")
+        }
+
         try PlanRunner(plan, call, consul, command: child, verb: "running").run()
     }
 
@@ -62,10 +91,14 @@ extension Subcommand {
             _ = try? consul.put("/v1/session/destroy/" + session)
             _ = try? consul.delete(folder, [("recurse", "")])
         }
+
         try call.explaining("Failed to create job file") {
             let isDone = try consul.put(folder + "job", [("acquire", session)], job)
-            if isDone != .bool(true) { throw CommandError("failed to acquire key \(prefix)/\(session)/job") }
+            if isDone != .bool(true) {
+                throw CommandError("failed to acquire key \(prefix)/\(session)/job")
+            }
         }
+
         call.note("Uploaded remote execution spec")
         usleep(UInt32(clamping: (call.duration("wait-repl") ?? .milliseconds(200)).nanoseconds / 1_000))
         let payload: JSONValue = ["Prefix": .string(prefix), "Session": .string(session)]
@@ -73,8 +106,13 @@ extension Subcommand {
             try consul.put("/v1/event/fire/_rexec", filters, payload)
         }
         call.note("Fired remote execution event: \(event.text("ID"))")
-        let code = try call.explaining("Failed to read results") { try call.follow(session, folder, consul, wait) }
-        if code != 0 { throw CommandError("", status: code) }
+        let code = try call.explaining("Failed to read results") {
+            try call.follow(session, folder, consul, wait)
+        }
+
+        if code != 0 {
+            throw CommandError("", status: code)
+        }
     }
 }
 
@@ -82,18 +120,29 @@ extension CommandCall {
     /// The value of -shell, which is on by default.
     var usesShell: Bool { isOn("shell", byDefault: true) }
 
-    fileprivate func note(_ text: String) { if isOn("verbose") { Terminal.print(text) } }
+    fileprivate func note(_ text: String) {
+        if isOn("verbose") {
+            Terminal.print(text)
+        }
+    }
 
     /// The job of `consul exec` as agents read it.
     fileprivate func job(wait: Duration) throws -> JSONValue {
         let line = arguments.joined(separator: " ")
-        if line == "-", !usesShell { throw CommandError("Cannot configure -shell=false when reading from stdin") }
+        if line == "-", !usesShell {
+            throw CommandError("Cannot configure -shell=false when reading from stdin")
+        }
+
         let script = line == "-" ? try Text.load(line) : []
-        if line.isEmpty || line == "-" && script.isEmpty { throw misuse("Must specify a command to execute") }
+        if line.isEmpty || line == "-" && script.isEmpty {
+            throw misuse("Must specify a command to execute")
+        }
+
         let command: (String, JSONValue) =
             line == "-"
             ? ("Script", .string(Base64.standard.encode(script)))
             : usesShell ? ("Command", .string(line)) : ("Args", .array(arguments.map { .string($0) }))
+
         return .object([command, ("Wait", .number("\(wait.nanoseconds)"))])
     }
 
@@ -108,45 +157,72 @@ extension CommandCall {
             guard let node = servers?.first?["Node"]?["Node"]?.text else {
                 throw CommandError("Failed to create session: Failed to find Consul server in remote datacenter")
             }
+
             note("Binding session to remote node \(node)@\(datacenter)")
             let name = JSONValue.string("Remote Exec via \(agent?.text("NodeName") ?? "")@\(own)")
             let checks = JSONValue.array([])
-            request = ["Behavior": "delete", "Name": name, "Node": .string(node), "NodeChecks": checks, "TTL": "15s"]
+            request = [
+                "Behavior": "delete",
+                "Name": name,
+                "Node": .string(node),
+                "NodeChecks": checks,
+                "TTL": "15s",
+            ]
         }
-        let answer = try explaining("Failed to create session") { try consul.put("/v1/session/create", [], request) }
+
+        let answer = try explaining("Failed to create session") {
+            try consul.put("/v1/session/create", [], request)
+        }
         return answer.text("ID")
     }
 
     /// Prints what the agents write beside a job: `NODE/ack`, `NODE/out/00000` ... and `NODE/exit`. Ends when they are
     /// silent. A node at work may be silent for twice as long. Returns the exit status.
-    fileprivate func follow(_ session: String, _ folder: String, _ consul: ConsulClient, _ wait: Duration) throws
-        -> Int32
-    {
+    fileprivate func follow(
+        _ session: String,
+        _ folder: String,
+        _ consul: ConsulClient,
+        _ wait: Duration
+    ) throws -> Int32 {
         let began = ContinuousClock.now
-        var (lastNews, renewed, index, seen) = (began, began, "0", Set<String>())
-        var (acknowledged, completed, failed) = (0, 0, 0)
+        var lastNews = began
+        var renewed = began
+        var index = "0"
+        var seen = Set<String>()
+        var acknowledged = 0
+        var completed = 0
+        var failed = 0
+
         while true {
             let rest = lastNews + (acknowledged > completed ? wait * 2 : wait) - .now
-            if rest <= .zero { break }
+            if rest <= .zero {
+                break
+            }
+
             if renewed + .seconds(5) <= .now {
                 try consul.put("/v1/session/renew/" + session)
                 renewed = .now
             }
+
             let time = "\(max(1, min(rest, .seconds(5)).nanoseconds / 1_000_000))ms"
             let answer = try consul.send("GET", folder, [("index", index), ("keys", ""), ("wait", time)])
             index = answer.header("X-Consul-Index") ?? "0"
+
             for key in JSONValue.reading(answer.body)?.elements ?? [] where seen.insert(key.text).inserted {
                 lastNews = .now
                 let name = key.text.cut(at: session + "/")?.1 ?? ""
                 let (node, kind) = name.cut(at: "/") ?? (name, "")
                 let pair = try consul.get(folder + name.escaped).elements.first
                 let value = String(decoding: pair?.bytes("Value") ?? [], as: UTF8.self)
+
                 if kind == "ack" {
                     acknowledged += 1
                     note("==> \(node): acknowledged")
                 } else if kind == "exit" {
                     completed += 1
-                    if value != "0" { failed += 1 }
+                    if value != "0" {
+                        failed += 1
+                    }
                     Terminal.print("==> \(node): finished with exit code \(value)")
                 } else if kind.hasPrefix("out/"), value.isEmpty {
                     note("==> \(node): heartbeat received")
@@ -158,6 +234,7 @@ extension CommandCall {
                 }
             }
         }
+
         Terminal.print("\(completed) / \(acknowledged) node(s) completed / acknowledged")
         note("Completed in \(((ContinuousClock.now - began) / .seconds(1)).fixed(digits: 2)) seconds")
         return failed > 0 || completed < acknowledged ? 2 : 0

@@ -16,31 +16,44 @@ struct WatchPlan: CommandPlan {
     private(set) var reported: JSONValue?
     private(set) var failures = 0
 
-    mutating func begin() { ask() }
+    mutating func begin() {
+        ask()
+    }
 
     private mutating func ask(after index: UInt64? = nil, asksLeader: Bool = false) {
         if subject.hasHash {
             let hash = reported.map { [("hash", $0.text("ContentHash")), ("wait", "60s")] } ?? []
             return ask("GET", subject.path, hash, patience: .seconds(80)) { $0.judge($1, isCertain: true) }
         }
+
         let query = asksLeader ? subject.query.filter { $0.name != "stale" } + [("consistent", "")] : subject.query
         // The agent answers once a minute, so a connection that broke silently is noticed.
-        follow(subject.path, query, after: index, upTo: .seconds(60)) { $0.judge($1, isCertain: asksLeader) }
+        follow(subject.path, query, after: index, upTo: .seconds(60)) {
+            $0.judge($1, isCertain: asksLeader)
+        }
     }
 
     private mutating func judge(_ answer: PlanAnswer, isCertain: Bool) {
         guard let state = subject.state(in: answer, after: reported) else { return retry(answer) }
+
         failures = 0
         // Either the server lags behind, or a restore brought back old data. Only the leader can tell.
-        if answer.index < index, !subject.isEvents, !isCertain { return ask(asksLeader: true) }
+        if answer.index < index, !subject.isEvents, !isCertain {
+            return ask(asksLeader: true)
+        }
+
         index = answer.index
         let isNews = reported == nil || (subject.isEvents ? !state.elements.isEmpty : state != reported)
         guard isNews else {
             // The pause keeps an agent that does not wait from driving this into a busy loop.
             return subject.hasHash ? wait(.seconds(1)) { $0.ask() } : ask(after: index)
         }
+
         reported = state
-        if hasHandler { return act(.start(input: state.orderedJSON + "\n", variables: ["CONSUL_INDEX=\(index)"])) }
+        if hasHandler {
+            return act(.start(input: state.orderedJSON + "\n", variables: ["CONSUL_INDEX=\(index)"]))
+        }
+
         act(.print(state.pretty(indentation: "    ")))
         act(.end(0))
     }
@@ -84,44 +97,93 @@ struct WatchSubject {
         let (own, path): ([String], String)
         var shape = JSONValue.null
         switch type {
-        case "key": (own, path, shape) = (["stale", "key"], "kv/" + value("key"), .array(["KVPair"]))
-        case "keyprefix": (own, path, shape) = (["stale", "prefix"], "kv/" + value("prefix"), .array(["KVPair"]))
-        case "services": (own, path) = (["stale", "filter"], "catalog/services")
-        case "nodes": (own, path, shape) = (["stale", "filter"], "catalog/nodes", .array(["Node"]))
+        case "key":
+            own = ["stale", "key"]
+            path = "kv/" + value("key")
+            shape = .array(["KVPair"])
+        case "keyprefix":
+            own = ["stale", "prefix"]
+            path = "kv/" + value("prefix")
+            shape = .array(["KVPair"])
+        case "services":
+            own = ["stale", "filter"]
+            path = "catalog/services"
+        case "nodes":
+            own = ["stale", "filter"]
+            path = "catalog/nodes"
+            shape = .array(["Node"])
         case "service":
-            (own, path) = (["stale", "filter", "service", "tag", "passingonly"], "health/service/" + value("service"))
+            own = ["stale", "filter", "service", "tag", "passingonly"]
+            path = "health/service/" + value("service")
             shape = .array(["ServiceEntry"])
         case "checks":
-            (own, shape) = (["stale", "filter", "service", "state"], .array(["HealthCheck"]))
+            own = ["stale", "filter", "service", "state"]
+            shape = .array(["HealthCheck"])
             let state = parameters["state"] == nil ? "any" : value("state")
             path = "health/" + (parameters["service"] == nil ? "state/" + state : "checks/" + value("service"))
-        case "event": (own, path, shape) = (["name"], "event/list", .array(["UserEvent"]))
+        case "event":
+            own = ["name"]
+            path = "event/list"
+            shape = .array(["UserEvent"])
         case "agent_service":
-            (own, path, shape) = (["service_id"], "agent/service/" + value("service_id"), "AgentService")
-        default: throw CommandError("Unsupported watch type: \(type)")
+            own = ["service_id"]
+            path = "agent/service/" + value("service_id")
+            shape = "AgentService"
+        default:
+            throw CommandError("Unsupported watch type: \(type)")
         }
-        if let name = ["key": "key", "keyprefix": "prefix", "service": "service"][type], parameters[name] == nil {
+
+        if let name = ["key": "key", "keyprefix": "prefix", "service": "service"][type],
+            parameters[name] == nil
+        {
             throw CommandError("Must specify a single \(name) to watch")
         }
+
         if type == "checks", parameters["service"] != nil, parameters["state"] != nil {
             throw CommandError("Cannot specify service and state")
         }
+
         let others = parameters.keys.filter { !own.contains($0) }.sorted()
-        if !others.isEmpty { throw CommandError("Invalid parameters: [\(others.joined(separator: " "))]") }
+        if !others.isEmpty {
+            throw CommandError("Invalid parameters: [\(others.joined(separator: " "))]")
+        }
+
         var query = tags.map { (name: "tag", value: $0) }
-        for name in ["stale", "filter", "name"] { if let value = parameters[name] { query.append((name, value)) } }
-        if type == "keyprefix" { query.append(("recurse", "")) }
-        if parameters["passingonly"] == "true" { query.append(("passing", "1")) }
-        (self.type, self.path, self.query, self.shape) = (type, "/v1/" + path, query, shape)
+        for name in ["stale", "filter", "name"] {
+            if let value = parameters[name] {
+                query.append((name, value))
+            }
+        }
+
+        if type == "keyprefix" {
+            query.append(("recurse", ""))
+        }
+        if parameters["passingonly"] == "true" {
+            query.append(("passing", "1"))
+        }
+
+        self.type = type
+        self.path = "/v1/" + path
+        self.query = query
+        self.shape = shape
     }
 
     /// Returns the state that an answer tells; nil if it tells none. Events that were reported are left out.
     func state(in answer: PlanAnswer, after reported: JSONValue?) -> JSONValue? {
-        if answer.status == 404, type.hasPrefix("key") { return .null }
-        guard answer.status == 200, let state = JSONValue.reading(Array(answer.text.utf8))?.shaped(like: shape) else {
+        if answer.status == 404, type.hasPrefix("key") {
+            return .null
+        }
+
+        guard answer.status == 200,
+            let state = JSONValue.reading(Array(answer.text.utf8))?.shaped(like: shape)
+        else {
             return nil
         }
-        if type == "key" { return state.elements.first ?? .null }
+
+        if type == "key" {
+            return state.elements.first ?? .null
+        }
+
         guard isEvents, let last = reported?.elements.last else { return state }
         return .array(state.elements.reversed().prefix { $0 != last }.reversed())
     }
@@ -143,26 +205,42 @@ extension JSONValue {
             let members = members.isEmpty ? own.map { ($0.name + "?", .null) } : members
             return .object(
                 members.compactMap { name, standard in
-                    guard name.hasSuffix("?") else { return (name, self[name]?.shaped(like: standard) ?? standard) }
+                    guard name.hasSuffix("?") else {
+                        return (name, self[name]?.shaped(like: standard) ?? standard)
+                    }
                     let name = String(name.dropLast())
                     let value = self[name]?.shaped(like: standard) ?? .null
                     return ["null", "false", "0", "\"\"", "[]"].contains(value.compact) ? nil : (name, value)
-                })
-        default: return self
+                }
+            )
+        default:
+            return self
         }
     }
 
-    fileprivate var string: String? { if case .string(let text) = self { text } else { nil } }
+    fileprivate var string: String? {
+        if case .string(let text) = self {
+            text
+        } else {
+            nil
+        }
+    }
 
     /// The value as Go's `%#v` writes it.
     fileprivate var goSyntax: String {
         switch self {
         case .object(let members):
-            let fields = members.sorted { $0.name < $1.name }.map { "\(GoQuote.quote($0.name)):\($0.value.goSyntax)" }
+            let fields =
+                members
+                .sorted { $0.name < $1.name }
+                .map { "\(GoQuote.quote($0.name)):\($0.value.goSyntax)" }
             return "map[string]interface {}{\(fields.joined(separator: ", "))}"
-        case .array(let elements): return "[]interface {}{\(elements.map(\.goSyntax).joined(separator: ", "))}"
-        case .string(let text): return GoQuote.quote(text)
-        default: return compact
+        case .array(let elements):
+            return "[]interface {}{\(elements.map(\.goSyntax).joined(separator: ", "))}"
+        case .string(let text):
+            return GoQuote.quote(text)
+        default:
+            return compact
         }
     }
 }
@@ -189,10 +267,20 @@ final class AgentWatches {
         for watch in watches where watch.watch.hasOldHandler {
             process.report(
                 "The 'handler' field in watches has been deprecated and replaced with the 'args' field. "
-                    + "See https://www.consul.io/docs/agent/watches.html", isWarning: true)
+                    + "See https://www.consul.io/docs/agent/watches.html",
+                isWarning: true
+            )
         }
-        for watch in watches { watch.begin() }
-        return { for watch in watches { watch.isStopped = true } }
+
+        for watch in watches {
+            watch.begin()
+        }
+
+        return {
+            for watch in watches {
+                watch.isStopped = true
+            }
+        }
     }
 
     private func begin() {
@@ -204,34 +292,61 @@ final class AgentWatches {
     /// A new process of the agent starts its watches anew.
     private func awaitAgent() {
         process.schedule(after: .milliseconds(200)) { [self] in
-            if isStopped { return }
-            if process.isAgentDown { awaitAgent() } else { begin() }
+            if isStopped {
+                return
+            }
+
+            if process.isAgentDown {
+                awaitAgent()
+            } else {
+                begin()
+            }
         }
     }
 
     private func handle(_ event: CommandEvent) {
-        if isStopped { return }
+        if isStopped {
+            return
+        }
+
         let run = run
-        let later = { [self] (event: CommandEvent) in if run == self.run { handle(event) } }
+        let later = { [self] (event: CommandEvent) in
+            if run == self.run {
+                handle(event)
+            }
+        }
+
         for action in plan.handle(event, at: process.now) {
             switch action {
             case .ask(let question, let number):
                 let target = ConsulClient.target(question.path, question.query + watch.query)
                 process.ask(target, token: watch.token) { [self] status, index, text in
-                    if status == 0 && process.isAgentDown { return run == self.run ? awaitAgent() : () }
-                    later(.answered(PlanAnswer(status: status, index: index, text: text), question: number))
+                    if status == 0 && process.isAgentDown {
+                        return run == self.run ? awaitAgent() : ()
+                    }
+
+                    later(
+                        .answered(
+                            PlanAnswer(status: status, index: index, text: text),
+                            question: number
+                        )
+                    )
                 }
             case .start(let input, _):
                 if watch.subject.hasHash {
                     // Consul logs this, and runs the handler all the same.
                     process.report(
-                        "Handler only supports index-based  watches but non index-based watch run. Skipping Handler.")
+                        "Handler only supports index-based  watches but non index-based watch run. Skipping Handler."
+                    )
                 }
                 process.handle(input ?? "", index: plan.index, with: watch.handler) { later(.childEnded(nil)) }
-            case .printError(let text): process.report(text.cut(at: "watch.watch: ")?.1 ?? text)
-            case .signalChild, .print, .end: break
+            case .printError(let text):
+                process.report(text.cut(at: "watch.watch: ")?.1 ?? text)
+            case .signalChild, .print, .end:
+                break
             }
         }
+
         guard let alarm = plan.agenda.alarm else { return }
         process.schedule(after: max(.zero, alarm - process.now)) { later(.alarm) }
     }
@@ -254,35 +369,67 @@ struct ConfiguredWatch {
         guard ["http", "script"].contains(handlerType) else {
             throw CommandError("Handler type '\(handlerType)' not recognized")
         }
-        if type.hasPrefix("connect_") { throw CommandError("Watch type \(type) is not allowed in agent config") }
-        var parameters: [String: String] = [:], tags: [String] = []
+
+        if type.hasPrefix("connect_") {
+            throw CommandError("Watch type \(type) is not allowed in agent config")
+        }
+
+        var parameters: [String: String] = [:]
+        var tags: [String] = []
         var http: AgentProcess.WatchHandler?
         do {
-            for name in ["datacenter", "token", "type"] { _ = try Self.text(name, settings) }
-            if type.isEmpty { throw CommandError("Watch type must be specified") }
-            if handlerType == "http" { http = try Self.httpHandler(settings["http_handler_config"]) }
+            for name in ["datacenter", "token", "type"] {
+                _ = try Self.text(name, settings)
+            }
+
+            if type.isEmpty {
+                throw CommandError("Watch type must be specified")
+            }
+            if handlerType == "http" {
+                http = try Self.httpHandler(settings["http_handler_config"])
+            }
+
             for (name, value) in members where !Self.generalNames.contains(name) {
                 switch (name, value) {
-                case ("tag", _): tags = try Self.texts(value, or: "Expecting tag to be a string or []string")
-                case ("stale", .bool(let isOn)), ("passingonly", .bool(let isOn)): parameters[name] = "\(isOn)"
-                case ("stale", _), ("passingonly", _): throw CommandError("Expecting \(name) to be a boolean")
-                default: parameters[name] = try Self.text(name, settings)
+                case ("tag", _):
+                    tags = try Self.texts(value, or: "Expecting tag to be a string or []string")
+                case ("stale", .bool(let isOn)), ("passingonly", .bool(let isOn)):
+                    parameters[name] = "\(isOn)"
+                case ("stale", _), ("passingonly", _):
+                    throw CommandError("Expecting \(name) to be a boolean")
+                default:
+                    parameters[name] = try Self.text(name, settings)
                 }
             }
-            if parameters["stale"] == "false" { parameters["stale"] = nil }
+
+            if parameters["stale"] == "false" {
+                parameters["stale"] = nil
+            }
+
             subject = try WatchSubject(type, parameters, tags: tags)
         } catch let failure as CommandError {
-            let rest = members.filter { !["datacenter", "token", "type", "handler_type"].contains($0.name) }
+            let rest = members.filter {
+                !["datacenter", "token", "type", "handler_type"].contains($0.name)
+            }
             throw CommandError("Failed to parse watch (\(JSONValue.object(rest).goSyntax)): \(failure.message)")
         }
-        let script = settings["handler"], arguments = settings["args"]
-        if let script, script.string == nil { throw CommandError("Watch handler must be a string") }
+
+        let script = settings["handler"]
+        let arguments = settings["args"]
+        if let script, script.string == nil {
+            throw CommandError("Watch handler must be a string")
+        }
+
         let words = try arguments.map { try Self.texts($0, or: "Watch args must be a list of strings") }
         let shell = [Environment["SHELL"] ?? "/bin/sh", "-c"]
         let commands = [script.map { shell + [$0.text] }, words].compactMap { $0 }
         let handlers = commands.map { AgentProcess.WatchHandler.command($0) } + (http.map { [$0] } ?? [])
         guard let handler = handlers.first else { throw CommandError("Must define a watch handler") }
-        if handlers.count > 1 { throw CommandError("Only one watch handler allowed") }
+
+        if handlers.count > 1 {
+            throw CommandError("Only one watch handler allowed")
+        }
+
         self.handler = handler
         hasOldHandler = script != nil
         token = settings.text("token")
@@ -301,8 +448,12 @@ struct ConfiguredWatch {
     }
 
     private static func texts(_ value: JSONValue, or refusal: String) throws -> [String] {
-        if let text = value.string { return [text] }
+        if let text = value.string {
+            return [text]
+        }
+
         guard case .array(let elements) = value else { throw CommandError(refusal) }
+
         return try elements.map {
             guard let text = $0.string else { throw CommandError(refusal) }
             return text
@@ -310,19 +461,31 @@ struct ConfiguredWatch {
     }
 
     private static func httpHandler(_ settings: JSONValue?) throws -> AgentProcess.WatchHandler {
-        guard let settings else { throw CommandError("Handler type 'http' requires 'http_handler_config' to be set") }
+        guard let settings else {
+            throw CommandError("Handler type 'http' requires 'http_handler_config' to be set")
+        }
+
         let head = "Failed to parse 'http_handler_config': "
-        let url = settings.text("path"), timeout = settings.text("timeout")
-        if url.isEmpty { throw CommandError(head + "Requires 'path' to be set") }
+        let url = settings.text("path")
+        let timeout = settings.text("timeout")
+        if url.isEmpty {
+            throw CommandError(head + "Requires 'path' to be set")
+        }
+
         guard let time = timeout.isEmpty ? .seconds(10) : Duration(goText: timeout) else {
             throw CommandError(head + "Failed to parse timeout: time: invalid duration \(GoQuote.quote(timeout))")
         }
+
         let headers = (settings["header"]?.members ?? []).map { name, value in
             (name: name, values: value.string.map { [$0] } ?? value.elements.map(\.text))
         }
         let method = settings.text("method")
         return .http(
-            url: url, method: method.isEmpty ? "POST" : method, headers: headers, timeout: time,
-            verifies: settings["tls_skip_verify"] != .bool(true))
+            url: url,
+            method: method.isEmpty ? "POST" : method,
+            headers: headers,
+            timeout: time,
+            verifies: settings["tls_skip_verify"] != .bool(true)
+        )
     }
 }

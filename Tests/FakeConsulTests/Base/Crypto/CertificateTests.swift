@@ -37,7 +37,9 @@ struct CertificateTests {
         expectEqual(request.alternativeNames.ipAddresses, [IPAddress("10.1.2.3")])
         expectEqual(request.alternativeNames.uris, [Self.trust + "/ns/default/dc/dc1/svc/web"])
         expect(request.isSigned)
+
         guard case .ec(.p384, _) = request.publicKey else { throw CryptoError("no key of P-384") }
+
         var bent = request.der
         bent[40] ^= 1
         expectNotEqual((try? CertificateRequest(der: bent))?.isSigned, true)
@@ -58,8 +60,13 @@ struct CertificateTests {
         let root = try Certificate(pem: CryptoSamples.root)
         let request = try CertificateRequest(pem: CryptoSamples.request)
         var template = CertificateTemplate(
-            serialNumber: [0x12, 0x34], notBefore: 1_700_000_000, notAfter: 4_000_000_000, publicKey: request.publicKey,
-            keyUsage: [.digitalSignature, .keyEncipherment, .dataEncipherment, .keyAgreement])
+            serialNumber: [0x12, 0x34],
+            notBefore: 1_700_000_000,
+            notAfter: 4_000_000_000,
+            publicKey: request.publicKey,
+            keyUsage: [.digitalSignature, .keyEncipherment, .dataEncipherment, .keyAgreement]
+        )
+
         template.extendedKeyUsages = [.clientAuthentication, .serverAuthentication]
         template.subjectKeyID = [1, 2]
         template.authorityKeyID = root.subjectKeyID
@@ -70,6 +77,7 @@ struct CertificateTests {
         expectEqual(leaf.issuer, root.subject)
         expect(leaf.subject.isEmpty)
         expectEqual(leaf.notBefore, 1_700_000_000)
+
         // Beyond 2049 the year has four digits.
         expectEqual(leaf.notAfter, 4_000_000_000)
         expect(!leaf.isAuthority)
@@ -85,7 +93,8 @@ struct CertificateTests {
         ("-----BEGIN CERTIFICATE-----\n!\n-----END CERTIFICATE-----", "no PEM-encoded data found"),
         (CryptoSamples.rootKey, "first PEM-block should be CERTIFICATE type"),
         ("-----BEGIN CERTIFICATE-----\nMAA=\n-----END CERTIFICATE-----", "x509: malformed certificate"),
-    ]) func whatIsNone_isRefused(_ pem: String, _ message: String) {
+    ])
+    func whatIsNone_isRefused(_ pem: String, _ message: String) {
         #expect(throws: CryptoError(message)) { try Certificate(pem: pem) }
     }
 
@@ -95,15 +104,27 @@ struct CertificateTests {
         var random = SeededRandom(seed: 11)
         for _ in 0..<1000 {
             var bytes = root.der
-            for _ in 0...random.below(3) { bytes[Int(random.below(UInt64(bytes.count)))] = UInt8(random.below(256)) }
-            if random.below(4) == 0 { bytes.removeLast(Int(random.below(UInt64(bytes.count)))) }
+            for _ in 0...random.below(3) {
+                bytes[Int(random.below(UInt64(bytes.count)))] = UInt8(random.below(256))
+            }
+
+            if random.below(4) == 0 {
+                bytes.removeLast(Int(random.below(UInt64(bytes.count))))
+            }
+
             let read = try? Certificate(der: bytes)
             _ = read?.subject.commonName
             _ = try? CertificateRequest(der: bytes)
             _ = try? PublicKey(info: bytes)
             _ = try? RSAPrivateKey(pkcs1: bytes)
         }
-        for length in [[0x30, 0x84, 0xff, 0xff, 0xff, 0xff], [0x30, 0x80], [0x30, 0x85, 1, 1, 1, 1, 1], [0x30]] {
+
+        for length in [
+            [0x30, 0x84, 0xff, 0xff, 0xff, 0xff],
+            [0x30, 0x80],
+            [0x30, 0x85, 1, 1, 1, 1, 1],
+            [0x30],
+        ] {
             #expect(throws: CryptoError.self) { try Certificate(der: length.map { UInt8($0) }) }
         }
     }

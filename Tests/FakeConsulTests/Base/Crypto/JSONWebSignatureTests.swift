@@ -32,13 +32,16 @@ struct JSONWebSignatureTests {
     @Test func edDSA_verifies() throws {
         let token = try JSONWebSignature(
             "eyJhbGciOiJFZERTQSJ9.RXhhbXBsZSBvZiBFZDI1NTE5IHNpZ25pbmc"
-                + ".hgyY0il_MGCjP0JzlnLWG1PPOt7-09PGcvMg3AIbQR6dWbhijcNR4ki4iylGjg5BhVsPt9g7sVvpAr_MuM0KAg")
+                + ".hgyY0il_MGCjP0JzlnLWG1PPOt7-09PGcvMg3AIbQR6dWbhijcNR4ki4iylGjg5BhVsPt9g7sVvpAr_MuM0KAg"
+        )
+
         let key = try Base64.rawURL.decode("11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo")
         expect(token.isSigned(by: .ed25519(key)))
         expect(token.isSigned(by: try PublicKey(info: PublicKey.ed25519(key).info)))
     }
 
-    @Test(arguments: [CryptoSamples.tokenRS256, CryptoSamples.tokenPS384]) func rsa_verifies(_ text: String) throws {
+    @Test(arguments: [CryptoSamples.tokenRS256, CryptoSamples.tokenPS384])
+    func rsa_verifies(_ text: String) throws {
         let token = try JSONWebSignature(text)
         expectEqual(String(decoding: token.payload, as: UTF8.self), #"{"iss":"test","sub":"web"}"#)
         expect(token.isSigned(by: try PublicKey(pem: CryptoSamples.rsaPublic)))
@@ -50,7 +53,13 @@ struct JSONWebSignatureTests {
         let key = try PublicKey(pem: CryptoSamples.rsaPublic)
         let other = Base64.rawURL.encode(Array(#"{"sub":"admin"}"#.utf8))
         expect(!(try JSONWebSignature("\(parts[0]).\(other).\(parts[2])").isSigned(by: key)))
-        for header in [#"{"alg":"none"}"#, #"{}"#, #"{"alg":"RS256","crit":["exp"]}"#, #"{"alg":"HS256"}"#] {
+
+        for header in [
+            #"{"alg":"none"}"#,
+            #"{}"#,
+            #"{"alg":"RS256","crit":["exp"]}"#,
+            #"{"alg":"HS256"}"#,
+        ] {
             let encoded = Base64.rawURL.encode(Array(header.utf8))
             expect(!(try JSONWebSignature("\(encoded).\(parts[1]).\(parts[2])").isSigned(by: key)))
             expect(!(try JSONWebSignature("\(encoded).\(parts[1]).").isSigned(by: key)))
@@ -61,9 +70,11 @@ struct JSONWebSignatureTests {
         ("", "square/go-jose: compact JWS format must have three parts"),
         ("a.b", "square/go-jose: compact JWS format must have three parts"),
         ("a.b.c.d", "square/go-jose: compact JWS format must have three parts"),
-        ("!.e30.e30", "illegal base64 data at input byte 0"), ("e30.e30=.e30", "illegal base64 data at input byte 3"),
+        ("!.e30.e30", "illegal base64 data at input byte 0"),
+        ("e30.e30=.e30", "illegal base64 data at input byte 3"),
         ("eA.e30.e30", "invalid character 'x' looking for beginning of value"),
-    ]) func malformedToken_isRefused(_ text: String, _ message: String) {
+    ])
+    func malformedToken_isRefused(_ text: String, _ message: String) {
         #expect(throws: CryptoError(message)) { try JSONWebSignature(text) }
     }
 }

@@ -18,10 +18,13 @@ struct RSATests {
     }
 
     @Test(arguments: [
-        (HashAlgorithm.sha256, CryptoSamples.pkcs1SHA256), (.sha384, CryptoSamples.pkcs1SHA384),
+        (HashAlgorithm.sha256, CryptoSamples.pkcs1SHA256),
+        (.sha384, CryptoSamples.pkcs1SHA384),
         (.sha512, CryptoSamples.pkcs1SHA512),
-    ]) func pkcs1Signature_verifies(_ algorithm: HashAlgorithm, _ text: String) throws {
-        let (key, signature) = (try key, try Hex.decode(text))
+    ])
+    func pkcs1Signature_verifies(_ algorithm: HashAlgorithm, _ text: String) throws {
+        let key = try key
+        let signature = try Hex.decode(text)
         let hash = algorithm.hash(message)
         expect(key.verifyPKCS1(hash, signature: signature, algorithm))
         expect(!key.verifyPKCS1(algorithm.hash([]), signature: signature, algorithm))
@@ -31,10 +34,14 @@ struct RSATests {
     }
 
     @Test(arguments: [
-        (HashAlgorithm.sha256, CryptoSamples.pssSHA256), (.sha384, CryptoSamples.pssSHA384),
-        (.sha512, CryptoSamples.pssSHA512), (.sha256, CryptoSamples.pssLongSalt),
-    ]) func pssSignature_verifies_withASaltOfAnyLength(_ algorithm: HashAlgorithm, _ text: String) throws {
-        let (key, signature) = (try key, try Hex.decode(text))
+        (HashAlgorithm.sha256, CryptoSamples.pssSHA256),
+        (.sha384, CryptoSamples.pssSHA384),
+        (.sha512, CryptoSamples.pssSHA512),
+        (.sha256, CryptoSamples.pssLongSalt),
+    ])
+    func pssSignature_verifies_withASaltOfAnyLength(_ algorithm: HashAlgorithm, _ text: String) throws {
+        let key = try key
+        let signature = try Hex.decode(text)
         expect(key.verifyPSS(algorithm.hash(message), signature: signature, algorithm))
         expect(!key.verifyPSS(algorithm.hash([]), signature: signature, algorithm))
         expect(!key.verifyPKCS1(algorithm.hash(message), signature: signature, algorithm))
@@ -51,15 +58,26 @@ struct RSATests {
         var random = SeededRandom(seed: 5)
         let key = RSAPrivateKey.generate(bits: 512) { random.bytes($0) }
         expectEqual(key.publicKey.bitCount, 512)
+
         let signature = key.signPKCS1(HashAlgorithm.sha256.hash(message), .sha256)
-        expect(key.publicKey.verifyPKCS1(HashAlgorithm.sha256.hash(message), signature: signature, .sha256))
+        expect(
+            key.publicKey.verifyPKCS1(
+                HashAlgorithm.sha256.hash(message),
+                signature: signature,
+                .sha256
+            )
+        )
         try expectEqual(RSAPrivateKey(pkcs1: key.pkcs1), key)
     }
 
     @Test func privateKey_isRejected_ifAFactorIsOne() {
         // The version, the modulus, both exponents, and the factors.
         let numbers: [UInt8] = [0, 15, 3, 3, 1, 15]
-        let key = DERWriter.sequence { der in for number in numbers { der.unsigned([number]) } }
+        let key = DERWriter.sequence { der in
+            for number in numbers {
+                der.unsigned([number])
+            }
+        }
         expectNil(try? RSAPrivateKey(pkcs1: key))
     }
 
@@ -68,7 +86,9 @@ struct RSATests {
         #expect(throws: CryptoError.self) { try RSAPublicKey(modulus: [4], exponent: [3]) }
         #expect(throws: CryptoError.self) { try RSAPublicKey(modulus: [1], exponent: [3]) }
         #expect(throws: CryptoError.self) { try RSAPublicKey(modulus: [0xff, 0xff], exponent: [1]) }
-        #expect(throws: CryptoError.self) { try RSAPublicKey(modulus: [0xff, 0xff], exponent: [1, 0, 0, 0, 1]) }
+        #expect(throws: CryptoError.self) {
+            try RSAPublicKey(modulus: [0xff, 0xff], exponent: [1, 0, 0, 0, 1])
+        }
         #expect(throws: CryptoError.self) {
             try RSAPublicKey(modulus: [UInt8](repeating: 0xff, count: 2000), exponent: [3])
         }

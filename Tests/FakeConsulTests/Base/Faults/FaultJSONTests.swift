@@ -14,7 +14,8 @@ struct FaultJSONTests {
         (
             #"{"kind":"restart","selector":"c1","graceful":true,"down":"5s"}"#,
             Injection(.restart("c1", graceful: true, down: .seconds(5)))
-        ), (#"{"kind":"pause","selector":"followers@dc2"}"#, Injection(.pause(.followers.in("dc2")))),
+        ),
+        (#"{"kind":"pause","selector":"followers@dc2"}"#, Injection(.pause(.followers.in("dc2")))),
         (#"{"kind":"resume","selector":"all"}"#, Injection(.resume(.all))),
         (#"{"kind":"recover","selector":"s1"}"#, Injection(.recover("s1"))),
         (#"{"kind":"leave","selector":"c1"}"#, Injection(.leave("c1"))),
@@ -33,7 +34,8 @@ struct FaultJSONTests {
         (
             #"{"kind":"slow","selector":"s1","to":"s2","latency":"1s"}"#,
             Injection(.slow("s1", to: "s2", latency: .seconds(1)))
-        ), (#"{"kind":"lose","selector":"s1","ratio":"1/50"}"#, Injection(.lose("s1", Ratio(1, in: 50)))),
+        ),
+        (#"{"kind":"lose","selector":"s1","ratio":"1/50"}"#, Injection(.lose("s1", Ratio(1, in: 50)))),
         (#"{"kind":"lag","selector":"followers","time":"5s"}"#, Injection(.lag(.followers, by: .time(.seconds(5))))),
         (#"{"kind":"lag","selector":"s2","entries":100}"#, Injection(.lag("s2", by: .entries(100)))),
         (#"{"kind":"scale","service":"web","count":8}"#, Injection(.scale("web", to: 8))),
@@ -42,13 +44,23 @@ struct FaultJSONTests {
             Injection(
                 .deploy(
                     "web",
-                    .init(deregisters: false, drain: .seconds(1), startup: .seconds(8), parallel: 2, tags: ["v2"])))
-        ), (#"{"kind":"transfer_leadership"}"#, Injection(.transferLeadership())),
+                    .init(
+                        deregisters: false,
+                        drain: .seconds(1),
+                        startup: .seconds(8),
+                        parallel: 2,
+                        tags: ["v2"]
+                    )
+                )
+            )
+        ),
+        (#"{"kind":"transfer_leadership"}"#, Injection(.transferLeadership())),
         (#"{"kind":"transfer_leadership","to":"s2"}"#, Injection(.transferLeadership(to: "s2"))),
         (
             #"{"kind":"skew_clock","selector":"s1","offset":"-1h0m0s","rate":1.5}"#,
             Injection(.skewClock("s1", offset: .seconds(-3600), rate: 1.5))
-        ), (#"{"kind":"fill_disk","selector":"leader"}"#, Injection(.fillDisk(.leader))),
+        ),
+        (#"{"kind":"fill_disk","selector":"leader"}"#, Injection(.fillDisk(.leader))),
         (#"{"kind":"slow_disk","selector":"s1","latency":"1s"}"#, Injection(.slowDisk("s1", latency: .seconds(1)))),
         (#"{"kind":"dns","selector":"all","answers":"servfail"}"#, Injection(.dns(.all, .serverFailure))),
         (#"{"kind":"gray","selector":"s1","error":"boom"}"#, Injection(.gray("s1", .error("boom")))),
@@ -56,7 +68,8 @@ struct FaultJSONTests {
         (#"{"kind":"gray","selector":"s1","stall":"forever"}"#, Injection(.gray("s1", .stall(nil)))),
     ]
 
-    @Test(arguments: forms) func form_isReadAndWritten(_ text: String, _ injection: Injection) throws {
+    @Test(arguments: forms)
+    func form_isReadAndWritten(_ text: String, _ injection: Injection) throws {
         try expectEqual(Injection(body: Array(text.utf8)), injection)
         var json = JSONWriter()
         injection.write(to: &json)
@@ -64,11 +77,13 @@ struct FaultJSONTests {
     }
 
     /// The examples in `docs/faults.md`, which has every kind.
-    static let examples = SourceFile.text(at: "docs/faults.md").split(separator: "`").filter {
-        $0.hasPrefix(#"{"kind":"#)
-    }.map(String.init)
+    static let examples = SourceFile.text(at: "docs/faults.md")
+        .split(separator: "`")
+        .filter { $0.hasPrefix(#"{"kind":"#) }
+        .map(String.init)
 
-    @Test(arguments: examples) func example_isReadAndWritten(_ text: String) throws {
+    @Test(arguments: examples)
+    func example_isReadAndWritten(_ text: String) throws {
         let injection = try Injection(body: Array(text.utf8))
         var json = JSONWriter()
         injection.write(to: &json)
@@ -77,8 +92,12 @@ struct FaultJSONTests {
     }
 
     @Test(arguments: [
-        ("0.02", Ratio(2, in: 100)), ("1", Ratio(1, in: 1)), ("0.5", Ratio(5, in: 10)), ("1.000", Ratio(1, in: 1)),
-    ]) func ratio_isReadFromANumber(_ text: String, _ ratio: Ratio) throws {
+        ("0.02", Ratio(2, in: 100)),
+        ("1", Ratio(1, in: 1)),
+        ("0.5", Ratio(5, in: 10)),
+        ("1.000", Ratio(1, in: 1)),
+    ])
+    func ratio_isReadFromANumber(_ text: String, _ ratio: Ratio) throws {
         let body = #"{"kind":"lose","selector":"s1","ratio":\#(text)}"#
         try expectEqual(Injection(body: Array(body.utf8)), Injection(.lose("s1", ratio)))
     }
@@ -86,7 +105,8 @@ struct FaultJSONTests {
     @Test(arguments: [
         (#"{"kind":"crash","selector":"s1","lifetme":"3s"}"#, "lifetme: unknown field"),
         (#"{"kind":"krash","selector":"s1"}"#, #"unknown kind "krash"; the kinds are crash, restart, "#),
-        (#"{"selector":"s1"}"#, "kind: is required"), (#"{"kind":"crash"}"#, "selector: is required"),
+        (#"{"selector":"s1"}"#, "kind: is required"),
+        (#"{"kind":"crash"}"#, "selector: is required"),
         (#"{"kind":"crash","selector":7}"#, "selector: must be a string, not 7"),
         (#"{"kind":"crash","selector":""}"#, "selector: a selector must not be empty"),
         (#"{"kind":"crash","selector":"s1","selector":"s2"}"#, "selector: is given twice"),
@@ -113,12 +133,15 @@ struct FaultJSONTests {
         (
             #"{"kind":"lag","selector":"s1","entries":1.5}"#,
             "entries: must be a whole number from 1 to 1000000000, not 1.5"
-        ), (#"{"kind":"skew_clock","selector":"s1","rate":0}"#, "rate: must be from 0.001 to 1000, not 0"),
+        ),
+        (#"{"kind":"skew_clock","selector":"s1","rate":0}"#, "rate: must be from 0.001 to 1000, not 0"),
         (#"{"kind":"skew_clock","selector":"s1"}"#, "skew_clock: needs an offset other than 0s, or"),
         (#"{"kind":"gray","selector":"s1"}"#, "gray: pass either error or stall"),
         (#"{"kind":"gray","selector":"s1","error":"x","stall":"1s"}"#, "gray: pass either error or stall"),
-        ("[]", "body: must be an object, not a list"), ("{", "invalid JSON: unexpected end of JSON input"),
-    ]) func form_isRefused(_ text: String, _ words: String) {
+        ("[]", "body: must be an object, not a list"),
+        ("{", "invalid JSON: unexpected end of JSON input"),
+    ])
+    func form_isRefused(_ text: String, _ words: String) {
         #expect { try Injection(body: Array(text.utf8)) } throws: { "\($0)".hasPrefix(words) }
     }
 }

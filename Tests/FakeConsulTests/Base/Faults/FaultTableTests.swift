@@ -11,8 +11,15 @@ struct FaultTableTests {
     private mutating func add(_ fault: Fault, agents: [Int] = []) -> FaultID {
         let id = table.takeID()
         table.insert(
-            ActiveFault(id: id, injection: Injection(fault), since: Instant(nanoseconds: 0), until: nil, agents: agents)
+            ActiveFault(
+                id: id,
+                injection: Injection(fault),
+                since: Instant(nanoseconds: 0),
+                until: nil,
+                agents: agents
+            )
         )
+
         return id
     }
 
@@ -22,6 +29,7 @@ struct FaultTableTests {
         table.remove(first)
         expect(table.state(of: 0).isDown)
         expect(table.state(of: 1).isDown)
+
         table.remove(second)
         expectEqual(table.state(of: 0), AgentFaults())
     }
@@ -54,12 +62,16 @@ struct FaultTableTests {
     }
 
     @Test mutating func clockRate_hasALowerLimit() {
-        for _ in 0..<3 { _ = add(.skewClock("s1", rate: 0.001), agents: [0]) }
+        for _ in 0..<3 {
+            _ = add(.skewClock("s1", rate: 0.001), agents: [0])
+        }
         expectEqual(table.clockRate(of: 0), 0.001)
     }
 
     @Test func ids_areReadBack() {
         expectEqual(FaultID("f12")?.description, "f12")
-        for text in ["", "f", "f0", "f-1", "12", "f01", "f99999999999999999999"] { expectNil(FaultID(text)) }
+        for text in ["", "f", "f0", "f-1", "12", "f01", "f99999999999999999999"] {
+            expectNil(FaultID(text))
+        }
     }
 }

@@ -15,11 +15,15 @@ struct FaultTargetTests {
         do {
             _ = try target(fault, at: roster)
             return nil
-        } catch { return "\(error)" }
+        } catch {
+            return "\(error)"
+        }
     }
 
     private static let three = Roster(members: [
-        RosterTests.member("s1", leads: true), RosterTests.member("s2"), RosterTests.member("s3"),
+        RosterTests.member("s1", leads: true),
+        RosterTests.member("s2"),
+        RosterTests.member("s3"),
         RosterTests.member("c1"),
     ])
 
@@ -35,42 +39,78 @@ struct FaultTargetTests {
     }
 
     @Test func oneWay_cutsOneDirection() throws {
-        let cuts = try target(.oneWay(from: [.leader], to: [.followers]), at: Self.three).links?.ends ?? []
+        let cuts =
+            try target(
+                .oneWay(from: [.leader], to: [.followers]),
+                at: Self.three
+            ).links?.ends ?? []
         expectEqual(cuts.map { [$0.source.number, $0.target.number] }, [[0, 1], [0, 2]])
     }
 
     @Test func partitions_areRefused_whenTheyMeanNothing() {
-        expectEqual(refusal(.partition([["s1"], [.leader]]), at: Self.three), "groups: s1 is in two groups")
+        expectEqual(
+            refusal(.partition([["s1"], [.leader]]), at: Self.three),
+            "groups: s1 is in two groups"
+        )
         expectEqual(
             refusal(.partition([[.all]]), at: Self.three),
-            "groups: all agents are in one group, so nothing is cut; the agents are s1 (leader), s2, s3, c1")
-        expectEqual(refusal(.oneWay(from: ["s1"], to: [.servers]), at: Self.three), "from and to: s1 is in both")
-        expectEqual(refusal(.partition([["s1"], ["s7"]]), at: Self.three)?.contains(#"no agent matches "s7""#), true)
+            "groups: all agents are in one group, so nothing is cut; the agents are s1 (leader), s2, s3, c1"
+        )
+        expectEqual(
+            refusal(.oneWay(from: ["s1"], to: [.servers]), at: Self.three),
+            "from and to: s1 is in both"
+        )
+        expectEqual(
+            refusal(.partition([["s1"], ["s7"]]), at: Self.three)?.contains(#"no agent matches "s7""#),
+            true
+        )
     }
 
     @Test func links_areBothDirections() throws {
         let all = try target(.slow("s1", latency: .seconds(1)), at: Self.three).links?.ends ?? []
         expectEqual(all.count, 6)
-        let one = try target(.slow("s1", to: "s2", latency: .seconds(1)), at: Self.three).links?.ends ?? []
+
+        let one =
+            try target(
+                .slow("s1", to: "s2", latency: .seconds(1)),
+                at: Self.three
+            ).links?.ends ?? []
         expectEqual(one.map { [$0.source.number, $0.target.number] }, [[0, 1], [1, 0]])
         expectEqual(
-            refusal(.lose("s1", to: .leader, .always), at: Self.three)?.hasPrefix("lose: there is no link"), true)
+            refusal(.lose("s1", to: .leader, .always), at: Self.three)?.hasPrefix("lose: there is no link"),
+            true
+        )
     }
 
     @Test func serversOnly_whereOnlyTheyHaveALog() throws {
         try expectEqual(target(.lag(.all, by: .entries(3)), at: Self.three).agents, [0, 1, 2])
-        expectEqual(refusal(.fillDisk(.clients), at: Self.three), "fill_disk: only works on servers, not on c1")
+        expectEqual(
+            refusal(.fillDisk(.clients), at: Self.three),
+            "fill_disk: only works on servers, not on c1"
+        )
     }
 
     @Test func transfer_wantsOneServerThatDoesNotLead() throws {
         try expectEqual(target(.transferLeadership(to: "s2"), at: Self.three).agents, [1])
         try expectEqual(target(.transferLeadership(), at: Self.three).agents, [])
-        expectEqual(refusal(.transferLeadership(to: "s1"), at: Self.three), "to: s1 is already the leader")
+        expectEqual(
+            refusal(.transferLeadership(to: "s1"), at: Self.three),
+            "to: s1 is already the leader"
+        )
         expectEqual(refusal(.transferLeadership(to: "c1"), at: Self.three), "to: c1 is not a server")
         expectEqual(
-            refusal(.transferLeadership(to: .followers), at: Self.three), "to: must name one server, not s2, s3")
+            refusal(.transferLeadership(to: .followers), at: Self.three),
+            "to: must name one server, not s2, s3"
+        )
+
         let leaderless = Roster(members: [RosterTests.member("s1"), RosterTests.member("s2")])
-        expectEqual(refusal(.transferLeadership(to: "s2"), at: leaderless)?.hasPrefix("there is no leader yet"), true)
-        expectEqual(refusal(.transferLeadership(), at: leaderless)?.hasPrefix("there is no leader yet"), true)
+        expectEqual(
+            refusal(.transferLeadership(to: "s2"), at: leaderless)?.hasPrefix("there is no leader yet"),
+            true
+        )
+        expectEqual(
+            refusal(.transferLeadership(), at: leaderless)?.hasPrefix("there is no leader yet"),
+            true
+        )
     }
 }

@@ -9,13 +9,22 @@ struct RosterTests {
     /// Five servers and two clients in dc1, three servers in dc2; s2 and s1.dc2 lead.
     static let world = Roster(
         members: (1...5).map { member("s\($0)", leads: $0 == 2) } + [member("c1"), member("c2")]
-            + (1...3).map { member("s\($0).dc2", in: "dc2", leads: $0 == 1) })
+            + (1...3).map { member("s\($0).dc2", in: "dc2", leads: $0 == 1) }
+    )
 
-    static func member(_ name: String, in datacenter: String = "dc1", leads: Bool = false, runs: Bool = true)
-        -> Roster.Member
-    {
+    static func member(
+        _ name: String,
+        in datacenter: String = "dc1",
+        leads: Bool = false,
+        runs: Bool = true
+    ) -> Roster.Member {
         Roster.Member(
-            name: name, datacenter: datacenter, isServer: name.hasPrefix("s"), isLeader: leads, isRunning: runs)
+            name: name,
+            datacenter: datacenter,
+            isServer: name.hasPrefix("s"),
+            isLeader: leads,
+            isRunning: runs
+        )
     }
 
     private func names(_ selector: Selector, seed: UInt64 = 1) throws -> [String] {
@@ -38,7 +47,8 @@ struct RosterTests {
         try expectEqual(names(.named("s1").in("dc2")), ["s1.dc2"])
     }
 
-    @Test(arguments: 0..<20) func minorityAndMajority_areTheTwoPartsOfOneDraw(_ seed: UInt64) throws {
+    @Test(arguments: 0..<20)
+    func minorityAndMajority_areTheTwoPartsOfOneDraw(_ seed: UInt64) throws {
         var aim = Aim(at: Self.world, random: SeededRandom(seed: seed))
         let minority = try aim.agents(.minority.in("dc1"))
         let majority = try aim.agents(.majority.in("dc1"))
@@ -61,8 +71,11 @@ struct RosterTests {
 
     @Test func follower_isOneThatRuns_andTheSameInAllOfAFault() throws {
         let roster = Roster(members: [
-            Self.member("s1", leads: true), Self.member("s2", runs: false), Self.member("s3"),
+            Self.member("s1", leads: true),
+            Self.member("s2", runs: false),
+            Self.member("s3"),
         ])
+
         for seed in 0..<10 {
             var aim = Aim(at: roster, random: SeededRandom(seed: UInt64(seed)))
             try expectEqual(aim.agents(.follower), [2])
@@ -78,8 +91,13 @@ struct RosterTests {
     }
 
     @Test func leaderSelector_isRefused_duringAnElection() {
-        var aim = Aim(at: Roster(members: [Self.member("s1"), Self.member("s2")]), random: SeededRandom(seed: 1))
-        #expect { try aim.agents(.leader) } throws: { "\($0)" == "there is no leader yet; the agents are s1, s2" }
+        var aim = Aim(
+            at: Roster(members: [Self.member("s1"), Self.member("s2")]),
+            random: SeededRandom(seed: 1)
+        )
+        #expect { try aim.agents(.leader) } throws: {
+            "\($0)" == "there is no leader yet; the agents are s1, s2"
+        }
     }
 
     @Test func refusal_listsTheAgents() {

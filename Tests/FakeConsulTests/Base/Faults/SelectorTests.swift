@@ -7,15 +7,25 @@ import Testing
 
 struct SelectorTests {
     @Test(arguments: [
-        ("leader", Selector.leader), ("followers@dc2", .followers.in("dc2")), ("s1", .named("s1")),
-        ("s1.dc2", .named("s1.dc2")), ("all", .all), ("minority", .minority), ("majority@dc1", .majority.in("dc1")),
-        ("follower", .follower), ("servers", .servers), ("clients", .clients), ("s1@dc2", .named("s1").in("dc2")),
-    ]) func text_isReadAndWritten(_ text: String, _ selector: Selector) throws {
+        ("leader", Selector.leader),
+        ("followers@dc2", .followers.in("dc2")),
+        ("s1", .named("s1")),
+        ("s1.dc2", .named("s1.dc2")),
+        ("all", .all),
+        ("minority", .minority),
+        ("majority@dc1", .majority.in("dc1")),
+        ("follower", .follower),
+        ("servers", .servers),
+        ("clients", .clients),
+        ("s1@dc2", .named("s1").in("dc2")),
+    ])
+    func text_isReadAndWritten(_ text: String, _ selector: Selector) throws {
         try expectEqual(Selector(text), selector)
         expectEqual(selector.description, text)
     }
 
-    @Test(arguments: ["", "@dc1", "leader@"]) func text_isRefused_whenItNamesNobody(_ text: String) {
+    @Test(arguments: ["", "@dc1", "leader@"])
+    func text_isRefused_whenItNamesNobody(_ text: String) {
         #expect(throws: FaultRefusal.self) { try Selector(text) }
     }
 

@@ -22,7 +22,8 @@ struct BLAKE2bTests {
         (129, "69e98b10112e4b7ae396bfbddaee75cc5fe6a9dc1fffc2b11e7c0fc48de04ae5"),
         (256, "fabff1fa6173588d4cecdeade31b3237760d62664249e44f621deba4b94367ad"),
         (1000, "655483217562ae552fae4c276411ebd441ae1615754212965b82aee8aa76e9d8"),
-    ]) func hash256_isThatOfTheStandard(_ count: Int, _ expected: String) {
+    ])
+    func hash256_isThatOfTheStandard(_ count: Int, _ expected: String) {
         let bytes = (0..<count).map { UInt8(($0 * 7 + 3) % 251) }
         expectEqual(Hex.encode(BLAKE2b.hash256(bytes)), expected)
     }

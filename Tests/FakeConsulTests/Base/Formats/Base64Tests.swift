@@ -8,9 +8,15 @@ import Testing
 struct Base64Tests {
     /// RFC 4648 §10.
     @Test(arguments: [
-        ("", ""), ("f", "Zg=="), ("fo", "Zm8="), ("foo", "Zm9v"), ("foob", "Zm9vYg=="), ("fooba", "Zm9vYmE="),
+        ("", ""),
+        ("f", "Zg=="),
+        ("fo", "Zm8="),
+        ("foo", "Zm9v"),
+        ("foob", "Zm9vYg=="),
+        ("fooba", "Zm9vYmE="),
         ("foobar", "Zm9vYmFy"),
-    ]) func standardAlphabet_roundTrips(_ plain: String, _ encoded: String) throws {
+    ])
+    func standardAlphabet_roundTrips(_ plain: String, _ encoded: String) throws {
         expectEqual(Base64.standard.encode(Array(plain.utf8)), encoded)
         try expectEqual(Base64.standard.decode(encoded), Array(plain.utf8))
         let raw = String(encoded.prefix { $0 != "=" })
@@ -23,14 +29,29 @@ struct Base64Tests {
         expectEqual(Base64.standard.encode(bytes), "+//+")
         expectEqual(Base64.rawURL.encode(bytes), "-__-")
         try expectEqual(Base64.rawURL.decode("-__-"), bytes)
-        #expect(throws: FormatError("illegal base64 data at input byte 0")) { try Base64.standard.decode("-__-") }
+        #expect(throws: FormatError("illegal base64 data at input byte 0")) {
+            try Base64.standard.decode("-__-")
+        }
     }
 
     /// What Go's decoder says; the first four are of the recorded cases.
     @Test(arguments: [
-        ("not base64!", 3), ("notbase64!", 9), ("short", 4), ("x", 0), ("Zg=", 3), ("Zg==x", 4), ("Zm8=Zm8=", 4),
-        ("=", 0), ("Z===", 1), ("Zg=x", 2), ("Zm8", 0), ("Zm9vY", 4), ("Zm9v!", 4), ("Zg\n=", 4),
-    ]) func decode_refusesInGosWords(_ text: String, _ position: Int) {
+        ("not base64!", 3),
+        ("notbase64!", 9),
+        ("short", 4),
+        ("x", 0),
+        ("Zg=", 3),
+        ("Zg==x", 4),
+        ("Zm8=Zm8=", 4),
+        ("=", 0),
+        ("Z===", 1),
+        ("Zg=x", 2),
+        ("Zm8", 0),
+        ("Zm9vY", 4),
+        ("Zm9v!", 4),
+        ("Zg\n=", 4),
+    ])
+    func decode_refusesInGosWords(_ text: String, _ position: Int) {
         #expect(throws: FormatError("illegal base64 data at input byte \(position)")) {
             try Base64.standard.decode(text)
         }
@@ -46,9 +67,12 @@ struct Base64Tests {
         var text: [UInt8] = []
         var capacities: Set<Int> = []
         for _ in 0..<2_000 {
-            [UInt8](repeating: 7, count: 100).withUnsafeBufferPointer { Base64.standard.append($0, to: &text) }
+            [UInt8](repeating: 7, count: 100).withUnsafeBufferPointer {
+                Base64.standard.append($0, to: &text)
+            }
             capacities.insert(text.capacity)
         }
+
         expectEqual(text.count, 2_000 * 136)
         expectLessThan(capacities.count, 30)
     }

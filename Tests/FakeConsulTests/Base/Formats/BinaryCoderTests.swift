@@ -10,7 +10,9 @@ struct BinaryCoderTests {
         var name = ""
         var number: Int?
 
-        mutating func fields(_ io: inout some BinaryFields) { io(&name, &number) }
+        mutating func fields(_ io: inout some BinaryFields) {
+            io(&name, &number)
+        }
     }
 
     private func comesBack<Value: BinaryCodable & Equatable>(_ value: Value) -> Bool {
@@ -46,14 +48,18 @@ struct BinaryCoderTests {
             do throws(FormatError) {
                 _ = try Value(binaryForm: bytes)
                 return nil
-            } catch { return error.message }
+            } catch {
+                return error.message
+            }
         }
+
         expectEqual(refusal([], UInt8.self), "unexpected end at byte 0")
         expectEqual(refusal([0x80], UInt64.self), "unexpected end at byte 1")
         expectEqual(refusal([2], Bool.self), "neither true nor false at byte 1")
         expectEqual(refusal([5, 1], String.self), "length beyond the end at byte 1")
         expectEqual(refusal([1, 2], UInt8.self), "1 bytes too many")
         expectEqual(refusal([1, 0x78], RaftServer.Suffrage.self), "unknown Suffrage x at byte 2")
+
         let huge = [UInt8](repeating: 0xff, count: 10)
         expectEqual(refusal(huge, UInt64.self), "number too large at byte 10")
         expectEqual(refusal(huge.dropLast() + [0x01], [String].self), "length beyond the end at byte 10")
@@ -62,12 +68,16 @@ struct BinaryCoderTests {
 
     /// The first error in a record counts, whatever the bytes after it are.
     @Test func records_throwTheFirstError() {
-        #expect(throws: FormatError("neither true nor false at byte 3")) { try [Pair](binaryForm: [1, 0, 2, 0, 0]) }
+        #expect(throws: FormatError("neither true nor false at byte 3")) {
+            try [Pair](binaryForm: [1, 0, 2, 0, 0])
+        }
     }
 
     @Test func mutatedInput_neverTraps() {
         let bytes = [Pair(name: "abc", number: -5), Pair()].binaryForm
         var mutator = Mutator(seed: 5, alphabet: Array(0...255))
-        for _ in 0..<5_000 { _ = try? [Pair](binaryForm: mutator.mutate(bytes)) }
+        for _ in 0..<5_000 {
+            _ = try? [Pair](binaryForm: mutator.mutate(bytes))
+        }
     }
 }

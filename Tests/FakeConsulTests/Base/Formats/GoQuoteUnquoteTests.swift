@@ -7,14 +7,21 @@ import Testing
 
 struct GoQuoteUnquoteTests {
     @Test(arguments: [
-        (#""a\n\t\\\"""#, "a\n\t\\\""), (#""\x41\101\u00e9\U0001F600""#, "AAé😀"), ("`a\\n\rb`", "a\\nb"), ("``", ""),
+        (#""a\n\t\\\"""#, "a\n\t\\\""),
+        (#""\x41\101\u00e9\U0001F600""#, "AAé😀"),
+        ("`a\\n\rb`", "a\\nb"),
+        ("``", ""),
         (#""""#, ""),
-    ]) func literal_meansItsText(_ literal: String, text: String) {
+    ])
+    func literal_meansItsText(_ literal: String, text: String) {
         expectEqual(GoQuote.unquote(Array(literal.utf8)), Array(text.utf8))
     }
 
     @Test(arguments: [
         "", "\"", "\"a", "a", #""\q""#, #""\'""#, #""\x4""#, #""\400""#, #""\ud800""#, #""\U00110000""#, "\"a\nb\"",
         "`a`b`", #""a"b""#,
-    ]) func malformedLiteral_meansNothing(_ literal: String) { expectNil(GoQuote.unquote(Array(literal.utf8))) }
+    ])
+    func malformedLiteral_meansNothing(_ literal: String) {
+        expectNil(GoQuote.unquote(Array(literal.utf8)))
+    }
 }

@@ -6,13 +6,20 @@ import Testing
 @testable import FakeConsul
 
 struct GoValueTextTests {
-    private func value(_ text: String) throws -> JSONValue { try JSONParser.parse(Array(text.utf8)) }
+    private func value(_ text: String) throws -> JSONValue {
+        try JSONParser.parse(Array(text.utf8))
+    }
 
     @Test(arguments: [
-        ("null", "<nil>", "invalid"), ("true", "true", "bool"), ("\"a b\"", "a b", "string"), ("5", "5", "float64"),
-        ("1000000", "1e+06", "float64"), ("[1,[\"a\"]]", "[1 [a]]", "[]interface {}"),
+        ("null", "<nil>", "invalid"),
+        ("true", "true", "bool"),
+        ("\"a b\"", "a b", "string"),
+        ("5", "5", "float64"),
+        ("1000000", "1e+06", "float64"),
+        ("[1,[\"a\"]]", "[1 [a]]", "[]interface {}"),
         ("{\"b\":null,\"a\":{}}", "map[a:map[] b:<nil>]", "map[string]interface {}"),
-    ]) func json_isShownAsGoReadsIt(_ json: String, _ text: String, _ type: String) throws {
+    ])
+    func json_isShownAsGoReadsIt(_ json: String, _ text: String, _ type: String) throws {
         let go = GoValueText(readsIntegers: false)
         try expectEqual(go.text(value(json)), text)
         try expectEqual(go.type(value(json)), type)

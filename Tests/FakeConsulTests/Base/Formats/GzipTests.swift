@@ -14,22 +14,29 @@ struct GzipTests {
         H4sIAAAAAAAA/53SOwrDMAyA4btozmDLkh85RCn0BKE1JUtS4rRLyN3rsdgFgSYh0L986IDL+sgwwlKHgQFuefvM93xdtx1GU/d92t+l
         HrymUublCedw/Da2bVyQI2yjQHLk2shaK1fUVRTlirsqslz5tkJEuerUkZPCHZNXwDvnFPIuGIU8maCQJyKFPEWrkGcbFfLMrJDnhAp5
         j0kh771XyAfz/ze+8Vn/VjQEAAA=
-        """)
+        """
+    )
+
     /// 100,000 zeros.
     static let compressedZeros = file(
         """
         H4sIAAAAAAAA/+3BMQEAAADCoPVPbQ0PoAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA
         AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAIBXA32VEdSghgEA
-        """)
+        """
+    )
+
     /// An `x`, 32,767 zeros, and both again as far back as a match can reach.
     private static let farMatch = file(
         """
         H4sIAAAAAAAA/6tgGAWjYBSMglEwCkbBKBgFo2AUjIJRMApGwSgYBaNgFIyCUTAKRsEoGAWjYBSMglEwCkbBKBgFo2AUjIJRMApGwSgY
         BaNgFIyCUTAKRsEoGAWjYBSMglEwCkbBKBgFo2AUjIJRMApGwSgYBaNgFIyCUTAKRsEoGAWjYBSMglEwCkbBKBgFo2AUjIJRMApGwSgY
         BaNgFIyCUTAKRsEoGAWjYBSMglEwCkbBKBgFo2AUjIJRMApGwSgYBaNgFIyCUTAKRsEoGAWjYBSMglEwCkYB8P5/AHTCqRMDgAAA
-        """)
+        """
+    )
 
-    private static func file(_ base64: String) -> [UInt8] { (try? Base64.standard.decode(base64)) ?? [] }
+    private static func file(_ base64: String) -> [UInt8] {
+        (try? Base64.standard.decode(base64)) ?? []
+    }
 
     private static func noise(_ count: Int, alphabet: Int = 256) -> [UInt8] {
         var mutator = Mutator(seed: 7, alphabet: [0])
@@ -58,8 +65,12 @@ struct GzipTests {
     @Test(arguments: [
         ("H4sIAAAAAAACA8tIzcnJ11HIQKHK84tyUrgAw3CjwhsAAAA=", "hello, hello, hello, world\n"),
         ("H4sIHgAAAAAA/wMAYWJjbmFtZQBjb21tZW50AHgYK88syVBIVMhITUxJLQIASh1+fw0AAAA=", "with a header"),
-    ]) func files_ofOthersAreRead(_ file: String, _ text: String) throws {
-        try expectEqual(Gzip.decompress(Base64.standard.decode(file), limit: Self.limit), Array(text.utf8))
+    ])
+    func files_ofOthersAreRead(_ file: String, _ text: String) throws {
+        try expectEqual(
+            Gzip.decompress(Base64.standard.decode(file), limit: Self.limit),
+            Array(text.utf8)
+        )
     }
 
     @Test func members_areReadOneAfterTheOther() throws {
@@ -74,7 +85,9 @@ struct GzipTests {
         do {
             _ = try Gzip.decompress(file, limit: limit)
             return nil
-        } catch { return error.message }
+        } catch {
+            return error.message
+        }
     }
 
     @Test func brokenFiles_areRefusedInGosWords() {
@@ -84,9 +97,11 @@ struct GzipTests {
         expectEqual(refusal(Array("no gzip at all".utf8)), "gzip: invalid header")
         expectEqual(refusal(Array(good.dropLast())), "unexpected EOF")
         expectEqual(refusal(Array(good.prefix(30))), "unexpected EOF")
+
         var wrongSum = good
         wrongSum[good.count - 6] ^= 1
         expectEqual(refusal(wrongSum), "gzip: invalid checksum")
+
         var wrongBlock = good
         wrongBlock[10] = 0x07
         expectEqual(refusal(wrongBlock), "flate: corrupt input before offset 1")
@@ -106,7 +121,9 @@ struct GzipTests {
             // The header stays whole in most, so that the compressed data is reached.
             let broken =
                 round % 8 == 0
-                ? mutator.mutate(file) : Array(file.prefix(10)) + mutator.mutate(Array(file.dropFirst(10)))
+                ? mutator.mutate(file)
+                : Array(file.prefix(10)) + mutator.mutate(Array(file.dropFirst(10)))
+
             _ = refusal(broken, limit: 2_000)
         }
     }
@@ -130,7 +147,9 @@ struct GzipTests {
         expectLessThan(start.count, 2000)
         expectEqual(sizes.count, 2)
         #expect(throws: FormatError("enough")) {
-            try Gzip.decompress(bomb, limit: 100_000) { _ throws(FormatError) in throw FormatError("enough") }
+            try Gzip.decompress(bomb, limit: 100_000) { _ throws(FormatError) in
+                throw FormatError("enough")
+            }
         }
     }
 }

@@ -14,10 +14,14 @@ struct HexTests {
     }
 
     @Test(arguments: [
-        ("0", "encoding/hex: odd length hex string"), ("0g", "encoding/hex: invalid byte: U+0067 'g'"),
-        ("zz", "encoding/hex: invalid byte: U+007A 'z'"), ("0'", "encoding/hex: invalid byte: U+0027 '''"),
-        ("00\u{1}0", "encoding/hex: invalid byte: U+0001"), ("00x", "encoding/hex: invalid byte: U+0078 'x'"),
-    ]) func decode_refusesInGosWords(_ text: String, _ message: String) {
+        ("0", "encoding/hex: odd length hex string"),
+        ("0g", "encoding/hex: invalid byte: U+0067 'g'"),
+        ("zz", "encoding/hex: invalid byte: U+007A 'z'"),
+        ("0'", "encoding/hex: invalid byte: U+0027 '''"),
+        ("00\u{1}0", "encoding/hex: invalid byte: U+0001"),
+        ("00x", "encoding/hex: invalid byte: U+0078 'x'"),
+    ])
+    func decode_refusesInGosWords(_ text: String, _ message: String) {
         #expect(throws: FormatError(message)) { try Hex.decode(text) }
     }
 }

@@ -6,7 +6,10 @@ import Testing
 @testable import FakeConsul
 
 struct JSONObjectReaderScalarsTests {
-    private func read<Value>(_ text: String, _ fields: (inout JSONObjectReader) -> Value) throws(JSONError) -> Value {
+    private func read<Value>(
+        _ text: String,
+        _ fields: (inout JSONObjectReader) -> Value
+    ) throws(JSONError) -> Value {
         try JSONObjectReader.read(Array(text.utf8), .plain("api.Thing"), fields)
     }
 
@@ -14,11 +17,17 @@ struct JSONObjectReaderScalarsTests {
         do {
             try read(text, fields)
             return nil
-        } catch { return error.message }
+        } catch {
+            return error.message
+        }
     }
 
     /// The macro takes no closure with an inout parameter.
-    private func same<Value: Equatable>(_ a: Value, _ b: Value, at place: SourceLocation = #_sourceLocation) {
+    private func same<Value: Equatable>(
+        _ a: Value,
+        _ b: Value,
+        at place: SourceLocation = #_sourceLocation
+    ) {
         #expect(a == b, sourceLocation: place)
     }
 
@@ -28,16 +37,23 @@ struct JSONObjectReaderScalarsTests {
         same(try read(#"{"A":1.5e2}"#) { $0.double("A") }, 150)
         same(
             refusal(#"{"A":-1}"#) { _ = $0.uint64("A") },
-            "json: cannot unmarshal number -1 into Go struct field Thing.A of type uint64")
+            "json: cannot unmarshal number -1 into Go struct field Thing.A of type uint64"
+        )
+
         same(
             refusal(#"{"A":1e400}"#) { _ = $0.double("A") },
-            "json: cannot unmarshal number 1e400 into Go struct field Thing.A of type float64")
+            "json: cannot unmarshal number 1e400 into Go struct field Thing.A of type float64"
+        )
+
         same(
             refusal(#"{"A":128}"#) { _ = $0.integer("A", as: Int8.self, type: "int8") },
-            "json: cannot unmarshal number 128 into Go struct field Thing.A of type int8")
+            "json: cannot unmarshal number 128 into Go struct field Thing.A of type int8"
+        )
+
         same(
             refusal(#"{"A":"1s"}"#) { _ = $0.int64("A", type: "time.Duration") },
-            "json: cannot unmarshal string into Go struct field Thing.A of type time.Duration")
+            "json: cannot unmarshal string into Go struct field Thing.A of type time.Duration"
+        )
     }
 
     @Test func aliases_countWhereTheFirstNameIsEmpty() throws {
@@ -66,10 +82,15 @@ struct JSONObjectReaderScalarsTests {
         same(try read(#"{"A":1e300}"#) { $0.duration("A") }, .nanoseconds(Int64.min))
         same(refusal(#"{"A":"15"}"#) { _ = $0.duration("A") }, "time: missing unit in duration \"15\"")
         same(try read(#"{"A":"200ms"}"#) { $0.readableDuration("A") }, .milliseconds(200))
-        same(refusal(#"{"A":"x","B":1}"#) { _ = $0.readableDuration("A") }, "time: invalid duration \"x\"")
+        same(
+            refusal(#"{"A":"x","B":1}"#) { _ = $0.readableDuration("A") },
+            "time: invalid duration \"x\""
+        )
+
         same(
             refusal(#"{"A":true}"#) { _ = $0.readableDuration("A") },
-            "strconv.ParseFloat: parsing \"true\": invalid syntax")
+            "strconv.ParseFloat: parsing \"true\": invalid syntax"
+        )
     }
 
     @Test func times_areRFC3339() throws {
@@ -77,7 +98,8 @@ struct JSONObjectReaderScalarsTests {
         same(refusal(#"{"A":5}"#) { _ = $0.time("A") }, "Time.UnmarshalJSON: input is not a JSON string")
         same(
             refusal(#"{"A":"x"}"#) { _ = $0.time("A") },
-            "parsing time \"x\" as \"2006-01-02T15:04:05Z07:00\": cannot parse \"x\" as \"2006\"")
+            "parsing time \"x\" as \"2006-01-02T15:04:05Z07:00\": cannot parse \"x\" as \"2006\""
+        )
     }
 
     @Test func bytes_areBase64OrNumbers() throws {
@@ -85,7 +107,8 @@ struct JSONObjectReaderScalarsTests {
         same(try read(#"{"A":[1,255,null]}"#) { $0.bytes("A") }, [1, 255, 0])
         same(
             refusal(#"{"A":[256]}"#) { _ = $0.bytes("A") },
-            "json: cannot unmarshal number 256 into Go struct field Thing.A of type uint8")
+            "json: cannot unmarshal number 256 into Go struct field Thing.A of type uint8"
+        )
     }
 
     @Test func maps_keepTheirForm() throws {
@@ -98,12 +121,16 @@ struct JSONObjectReaderScalarsTests {
             }
             expectEqual(addresses, ["lan": "a"])
         }
+
         same(
             refusal(#"{"H":{"a":"x"}}"#) { _ = $0.stringListMap("H") },
-            "json: cannot unmarshal string into Go struct field Thing.H of type []string")
+            "json: cannot unmarshal string into Go struct field Thing.H of type []string"
+        )
+
         same(
             refusal(#"{"C":[]}"#) { _ = $0.interfaceMap("C") },
-            "json: cannot unmarshal array into Go struct field Thing.C of type map[string]interface {}")
+            "json: cannot unmarshal array into Go struct field Thing.C of type map[string]interface {}"
+        )
     }
 
     @Test func ownChecks_comeAfterEverythingElse() {

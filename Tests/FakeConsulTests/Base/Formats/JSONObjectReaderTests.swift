@@ -17,8 +17,13 @@ struct JSONObjectReaderTests {
 
     private static func node(_ object: inout JSONObjectReader) -> Node {
         Node(
-            node: object.string("Node"), id: object.string("ID", type: "types.NodeID"), port: object.int("Port"),
-            tags: object.strings("Tags"), meta: object.stringMap("NodeMeta"), isOn: object.bool("On"))
+            node: object.string("Node"),
+            id: object.string("ID", type: "types.NodeID"),
+            port: object.int("Port"),
+            tags: object.strings("Tags"),
+            meta: object.stringMap("NodeMeta"),
+            isOn: object.bool("On")
+        )
     }
 
     private let shape = JSONStruct.plain("structs.RegisterRequest")
@@ -31,13 +36,19 @@ struct JSONObjectReaderTests {
         do {
             try body()
             return nil
-        } catch { return error.message }
+        } catch {
+            return error.message
+        }
     }
 
     @Test func fields_areReadWithoutRegardToCase() throws {
         let node = try read(
-            #"{"node":"n","ID":"i","PORT":80,"tAgS":["a",null],"nodemeta":{"k":"v","n":null},"on":true}"#)
-        expectEqual(node, Node(node: "n", id: "i", port: 80, tags: ["a", ""], meta: ["k": "v", "n": ""], isOn: true))
+            #"{"node":"n","ID":"i","PORT":80,"tAgS":["a",null],"nodemeta":{"k":"v","n":null},"on":true}"#
+        )
+        expectEqual(
+            node,
+            Node(node: "n", id: "i", port: 80, tags: ["a", ""], meta: ["k": "v", "n": ""], isOn: true)
+        )
     }
 
     @Test func names_foldAsInGo() {
@@ -52,18 +63,24 @@ struct JSONObjectReaderTests {
     @Test func absentAndNull_leaveTheZeroValue() throws {
         try expectEqual(read("{}"), Node(id: ""))
         try expectEqual(read("null"), Node(id: ""))
-        try expectEqual(read(#"{"Node":null,"Port":null,"Tags":null,"NodeMeta":null,"On":null}"#), Node(id: ""))
+        try expectEqual(
+            read(#"{"Node":null,"Port":null,"Tags":null,"NodeMeta":null,"On":null}"#),
+            Node(id: "")
+        )
         try expectEqual(read(#"{"Tags":[],"NodeMeta":{}}"#), Node(id: "", tags: [], meta: [:]))
     }
 
     @Test func lastOfSeveral_wins() throws {
         let node = try read(
-            #"{"Node":"a","node":"b","NODE":null,"Port":1,"Port":2,"NodeMeta":{"a":"1"},"NodeMeta":{"b":"2"}}"#)
+            #"{"Node":"a","node":"b","NODE":null,"Port":1,"Port":2,"NodeMeta":{"a":"1"},"NodeMeta":{"b":"2"}}"#
+        )
         expectEqual(node, Node(node: "b", id: "", port: 2, meta: ["a": "1", "b": "2"]))
     }
 
     @Test(arguments: [
-        ("", "EOF"), ("{", "unexpected EOF"), ("not json", "invalid character 'o' in literal null (expecting 'u')"),
+        ("", "EOF"),
+        ("{", "unexpected EOF"),
+        ("not json", "invalid character 'o' in literal null (expecting 'u')"),
         ("5", "json: cannot unmarshal number into Go value of type structs.RegisterRequest"),
         ("[]", "json: cannot unmarshal array into Go value of type structs.RegisterRequest"),
         (#"{"Node":5}"#, "json: cannot unmarshal number into Go struct field RegisterRequest.Node of type string"),
@@ -85,24 +102,34 @@ struct JSONObjectReaderTests {
         (
             #"{"NodeMeta":{"a":1}}"#,
             "json: cannot unmarshal number into Go struct field RegisterRequest.NodeMeta of type string"
-        ), (#"{"On":"yes"}"#, "json: cannot unmarshal string into Go struct field RegisterRequest.On of type bool"),
+        ),
+        (#"{"On":"yes"}"#, "json: cannot unmarshal string into Go struct field RegisterRequest.On of type bool"),
         (#"{"Nope":1}"#, "json: unknown field \"Nope\""),
         (#"{"No\"pe\u0001":1}"#, "json: unknown field \"No\\\"pe\\x01\""),
-    ]) func refusals_areGos(_ text: String, _ message: String) {
+    ])
+    func refusals_areGos(_ text: String, _ message: String) {
         expectEqual(refusal { () throws(JSONError) in _ = try read(text) }, message)
     }
 
     /// Not the first that our code looks for.
     @Test func refusal_isTheFirstInTheDocument() {
         let port = "json: cannot unmarshal string into Go struct field RegisterRequest.Port of type int"
-        expectEqual(refusal { () throws(JSONError) in _ = try read(#"{"Port":"x","Node":5,"Nope":1}"#) }, port)
         expectEqual(
-            refusal { () throws(JSONError) in _ = try read(#"{"Nope":1,"Port":"x"}"#) }, "json: unknown field \"Nope\"")
+            refusal { () throws(JSONError) in _ = try read(#"{"Port":"x","Node":5,"Nope":1}"#) },
+            port
+        )
+        expectEqual(
+            refusal { () throws(JSONError) in _ = try read(#"{"Nope":1,"Port":"x"}"#) },
+            "json: unknown field \"Nope\""
+        )
     }
 
     @Test func unknownFields_areIgnored_whenTheShapeSaysSo() throws {
         let shape = JSONStruct.plain("structs.X", unknownFields: .ignored)
-        try expectEqual(JSONObjectReader.read(Array(#"{"Nope":1,"Port":3}"#.utf8), shape, Self.node).port, 3)
+        try expectEqual(
+            JSONObjectReader.read(Array(#"{"Nope":1,"Port":3}"#.utf8), shape, Self.node).port,
+            3
+        )
     }
 
     // MARK: Nested structs
@@ -114,11 +141,16 @@ struct JSONObjectReaderTests {
                 _ = service.uint64("CreateIndex")
                 var ttl: Duration?
                 let port = service.int("Port")
-                let checks = service.structs("Checks", type: "structs.HealthChecks", of: CheckType.shape) { check in
+                let checks = service.structs(
+                    "Checks",
+                    type: "structs.HealthChecks",
+                    of: CheckType.shape
+                ) { check in
                     ttl = check.duration("TTL", or: "ttl_snake") ?? ttl
                     _ = check.bool("TLSSkipVerify", or: "tls_skip_verify")
                     return check.string("Name", or: "check_name")
                 }
+
                 return (port, checks, ttl)
             }
         }
@@ -126,7 +158,8 @@ struct JSONObjectReaderTests {
 
     @Test func nested_areRead() throws {
         let found = try service(
-            #"{"service":{"port":5,"checks":[{"check_name":"a","Name":"","TTL":"10s"},{"Name":"b"},null]}}"#)
+            #"{"service":{"port":5,"checks":[{"check_name":"a","Name":"","TTL":"10s"},{"Name":"b"},null]}}"#
+        )
         expectEqual(found?.port, 5)
         expectEqual(found?.checks, ["a", "b", ""])
         expectEqual(found?.ttl, .seconds(10))
@@ -146,7 +179,8 @@ struct JSONObjectReaderTests {
         (
             #"{"Service":{"CreateIndex":-1}}"#,
             "json: cannot unmarshal number -1 into Go struct field NodeService.Service.CreateIndex of type uint64"
-        ), (#"{"Service":{"Nope":{}},"Node":1}"#, "json: unknown field \"Nope\""),
+        ),
+        (#"{"Service":{"Nope":{}},"Node":1}"#, "json: unknown field \"Nope\""),
         // An UnmarshalJSON's refusal comes before those that were only kept, and has the place that the decoder around
         // it was at.
         (
@@ -156,17 +190,23 @@ struct JSONObjectReaderTests {
         (
             #"{"Service":{"Checks":[{"check_name":7}]}}"#,
             "json: cannot unmarshal number into Go struct field NodeService.Service.Checks.check_name of type string"
-        ), (#"{"Node":5,"Service":{"Checks":[{"TTL":"abc"}]}}"#, "time: invalid duration \"abc\""),
+        ),
+        (#"{"Node":5,"Service":{"Checks":[{"TTL":"abc"}]}}"#, "time: invalid duration \"abc\""),
         // The duration is parsed only after the check has been decoded.
         (#"{"Service":{"Checks":[{"TTL":"abc","X":1}]}}"#, "json: unknown field \"X\""),
-    ]) func nestedRefusals_nameTheirPlace(_ text: String, _ message: String) {
+    ])
+    func nestedRefusals_nameTheirPlace(_ text: String, _ message: String) {
         expectEqual(refusal { () throws(JSONError) in _ = try service(text) }, message)
     }
 
     /// As of agent/register-service-refusals: the auxiliary struct has no name.
     @Test func aliasedStruct_hasNoName() {
         let message = refusal { () throws(JSONError) in
-            _ = try JSONObjectReader.read(Array(#"{"Port":"80"}"#.utf8), ServiceDefinition.shape, Self.node)
+            _ = try JSONObjectReader.read(
+                Array(#"{"Port":"80"}"#.utf8),
+                ServiceDefinition.shape,
+                Self.node
+            )
         }
         expectEqual(message, "json: cannot unmarshal string into Go struct field .Alias.Port of type int")
     }
@@ -181,17 +221,21 @@ struct JSONObjectReaderTests {
                 } ?? ""
             }
         }
+
         try expectEqual(names(#"[{"KV":{"Key":"a","Value":"Zm9v"}},{}]"#), ["a", ""])
         try expectEqual(names("null"), [])
         expectEqual(
             refusal { () throws(JSONError) in _ = try names(#"{"KV":{}}"#) },
-            "json: cannot unmarshal object into Go value of type api.TxnOps")
+            "json: cannot unmarshal object into Go value of type api.TxnOps"
+        )
         expectEqual(
             refusal { () throws(JSONError) in _ = try names(#"[{"KV":{"Value":"not base64!"}}]"#) },
-            "illegal base64 data at input byte 3")
+            "illegal base64 data at input byte 3"
+        )
         expectEqual(
             refusal { () throws(JSONError) in _ = try names(#"[{"KV":{"Value":5}}]"#) },
-            "json: cannot unmarshal number into Go struct field KVTxnOp.KV.Value of type []uint8")
+            "json: cannot unmarshal number into Go struct field KVTxnOp.KV.Value of type []uint8"
+        )
     }
 
     @Test func repeatedMembers_cannotBlowUp() throws {

@@ -22,12 +22,15 @@ struct JSONWriterTests {
                     $0.int(1)
                     $0.string("<x>")
                 }
+
                 $0.key("c")
                 $0.object { _ in }
             }
         }
         expectEqual(
-            text, "{\n    \"a\": [],\n    \"b\": [\n        1,\n        \"\\u003cx\\u003e\"\n    ],\n    \"c\": {}\n}")
+            text,
+            "{\n    \"a\": [],\n    \"b\": [\n        1,\n        \"\\u003cx\\u003e\"\n    ],\n    \"c\": {}\n}"
+        )
     }
 
     @Test func indentation_mayBeATab() {
@@ -56,13 +59,19 @@ struct JSONWriterTests {
     }
 
     @Test(arguments: [
-        ("", ""), ("plain text of more than eight bytes", "plain text of more than eight bytes"),
-        ("a\"b\\c/d", #"a\"b\\c/d"#), ("\u{8}\u{c}\n\r\t", #"\b\f\n\r\t"#), ("\0\u{1f}\u{7f}", "\\u0000\\u001f\u{7f}"),
-        ("<a>&'", #"\u003ca\u003e\u0026'"#), ("é€😀", "é€😀"),
+        ("", ""),
+        ("plain text of more than eight bytes", "plain text of more than eight bytes"),
+        ("a\"b\\c/d", #"a\"b\\c/d"#),
+        ("\u{8}\u{c}\n\r\t", #"\b\f\n\r\t"#),
+        ("\0\u{1f}\u{7f}", "\\u0000\\u001f\u{7f}"),
+        ("<a>&'", #"\u003ca\u003e\u0026'"#),
+        ("é€😀", "é€😀"),
         ("x\u{2028}y\u{2029}z\u{2027}", "x\\u2028y\\u2029z\u{2027}"),
         ("12345678<12345678>1234567&", #"12345678\u003c12345678\u003e1234567\u0026"#),
-        ("1234567\u{1f}", #"1234567\u001f"#), ("\u{fffd}", "\u{fffd}"),
-    ]) func string_isEscapedAsInGo(_ text: String, _ escaped: String) {
+        ("1234567\u{1f}", #"1234567\u001f"#),
+        ("\u{fffd}", "\u{fffd}"),
+    ])
+    func string_isEscapedAsInGo(_ text: String, _ escaped: String) {
         expectEqual(written { $0.string(text) }, "\"\(escaped)\"")
         expectEqual(written { $0.string(utf8: Array(text.utf8)) }, "\"\(escaped)\"")
     }
@@ -83,7 +92,10 @@ struct JSONWriterTests {
     }
 
     @Test func brokenUTF8_isWrittenAsAnEscape() {
-        expectEqual(written { $0.string(utf8: [0x61, 0xff, 0xe2, 0x80, 0x62]) }, #""a\ufffd\ufffd\ufffdb""#)
+        expectEqual(
+            written { $0.string(utf8: [0x61, 0xff, 0xe2, 0x80, 0x62]) },
+            #""a\ufffd\ufffd\ufffdb""#
+        )
     }
 
     @Test func int_coversEveryWidth() {
@@ -112,9 +124,11 @@ struct JSONWriterTests {
         (
             #"{"b":1,"a":[1.0,1e2,1e21,-0.5,true,null],"b":{"z":"<","y":{}}}"#,
             #"{"a":[1,100,1e+21,-0.5,true,null],"b":{"y":{},"z":"\u003c"}}"#
-        ), ("[]", "[]"),
+        ),
+        ("[]", "[]"),
         ("[0,-0,12345678901234567890,9007199254740993]", "[0,-0,12345678901234567000,9007199254740992]"),
-    ]) func value_isWrittenAsGoWritesAnInterface(_ text: String, _ expected: String) throws {
+    ])
+    func value_isWrittenAsGoWritesAnInterface(_ text: String, _ expected: String) throws {
         let value = try JSONParser.parse(Array(text.utf8))
         expectEqual(written { $0.value(value) }, expected)
     }

@@ -10,7 +10,9 @@ struct LogFramesTests {
 
     private static var file: [UInt8] {
         var bytes: [UInt8] = [0x48]
-        for record in records { LogFrames.append(record, to: &bytes) }
+        for record in records {
+            LogFrames.append(record, to: &bytes)
+        }
         return bytes
     }
 
@@ -54,7 +56,9 @@ struct LogFramesTests {
     @Test func hostileFile_isReadInBoundedTime() {
         // Each mark claims all that follows it.
         var file: [UInt8] = []
-        for _ in 0..<40_000 { file += [0xfa, 0x6b, 0xc5, 0x0d, 0, 0, 1, 0, 0, 0, 0, 0] }
+        for _ in 0..<40_000 {
+            file += [0xfa, 0x6b, 0xc5, 0x0d, 0, 0, 1, 0, 0, 0, 0, 0]
+        }
         #expect(throws: FormatError.self) { try LogFrames.read(file, from: 0) { (_, _) in } }
     }
 }

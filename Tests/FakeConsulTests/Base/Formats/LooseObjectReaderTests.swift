@@ -19,28 +19,50 @@ struct LooseObjectReaderTests {
 
     private static func entry(_ object: inout LooseObjectReader) -> Entry {
         Entry(
-            name: object.string("Name"), protocolName: object.string("Protocol", or: "proto", "proto_col"),
-            port: object.int("Port"), isOn: object.bool("On"), timeout: object.duration("Timeout", or: "time_out"),
-            tags: object.strings("Tags"), meta: object.stringMap("Meta"),
-            listeners: object.structs("Listeners") { $0.structs("Services") { $0.string("Name") } })
+            name: object.string("Name"),
+            protocolName: object.string("Protocol", or: "proto", "proto_col"),
+            port: object.int("Port"),
+            isOn: object.bool("On"),
+            timeout: object.duration("Timeout", or: "time_out"),
+            tags: object.strings("Tags"),
+            meta: object.stringMap("Meta"),
+            listeners: object.structs("Listeners") { $0.structs("Services") { $0.string("Name") } }
+        )
     }
 
-    private func read(_ text: String, _ options: LooseObjectReader.Options = .init()) throws(FormatError) -> (
-        value: Entry, unused: [String]
-    ) { try LooseObjectReader.read(JSONParser.parse(Array(text.utf8)), options: options, Self.entry) }
+    private func read(
+        _ text: String,
+        _ options: LooseObjectReader.Options = .init()
+    ) throws(FormatError) -> (value: Entry, unused: [String]) {
+        try LooseObjectReader.read(JSONParser.parse(Array(text.utf8)), options: options, Self.entry)
+    }
 
     @Test func fields_areReadLoosely() throws {
         let (entry, unused) = try read(
-            #"{"name":5,"PROTO_COL":"http","Port":"0x10","on":"true","time_out":"3s","Tags":"a","Meta":[{"a":"b"}]}"#)
+            #"{"name":5,"PROTO_COL":"http","Port":"0x10","on":"true","time_out":"3s","Tags":"a","Meta":[{"a":"b"}]}"#
+        )
         let expected = Entry(
-            name: "5", protocolName: "http", port: 16, isOn: true, timeout: .seconds(3), tags: ["a"], meta: ["a": "b"])
+            name: "5",
+            protocolName: "http",
+            port: 16,
+            isOn: true,
+            timeout: .seconds(3),
+            tags: ["a"],
+            meta: ["a": "b"]
+        )
         expectEqual(entry, expected)
         expectEqual(unused, [])
     }
 
     @Test func listOfOne_standsForItsValue() throws {
         let text = #"{"Name":["n"],"Listeners":{"Services":[{"Name":"s"}]},"Meta":{"a":[1.5]},"Timeout":5,"Tags":{}}"#
-        let expected = Entry(name: "n", timeout: .nanoseconds(5), tags: [], meta: ["a": "1.5"], listeners: [["s"]])
+        let expected = Entry(
+            name: "n",
+            timeout: .nanoseconds(5),
+            tags: [],
+            meta: ["a": "1.5"],
+            listeners: [["s"]]
+        )
         try expectEqual(read(text).value, expected)
     }
 
@@ -51,13 +73,19 @@ struct LooseObjectReaderTests {
     }
 
     @Test func null_isAsGoodAsAbsent() throws {
-        try expectEqual(read(#"{"Name":null,"Port":null,"Tags":null,"Meta":null,"Listeners":null}"#).value, Entry())
+        try expectEqual(
+            read(#"{"Name":null,"Port":null,"Tags":null,"Meta":null,"Listeners":null}"#).value,
+            Entry()
+        )
         try expectEqual(read("null").value, Entry())
     }
 
     @Test func unusedMembers_areNamedByPath() throws {
         let text = #"{"Kind":"x","Listeners":[{},{"nope":1,"Services":[{"namespace":"n"}]}]}"#
-        try expectEqual(read(text).unused, ["Listeners[1].Services[0].namespace", "Listeners[1].nope", "Kind"])
+        try expectEqual(
+            read(text).unused,
+            ["Listeners[1].Services[0].namespace", "Listeners[1].nope", "Kind"]
+        )
     }
 
     @Test(arguments: [
@@ -71,7 +99,8 @@ struct LooseObjectReaderTests {
             #"{"Port":"x","On":"maybe"}"#,
             "2 error(s) decoding:\n\n* cannot parse 'On' as bool: strconv.ParseBool: parsing \"maybe\": invalid "
                 + "syntax\n* cannot parse 'Port' as int: strconv.ParseInt: parsing \"x\": invalid syntax"
-        ), (#"{"Timeout":"x"}"#, "1 error(s) decoding:\n\n* error decoding 'Timeout': time: invalid duration \"x\""),
+        ),
+        (#"{"Timeout":"x"}"#, "1 error(s) decoding:\n\n* error decoding 'Timeout': time: invalid duration \"x\""),
         (#"{"Meta":"x"}"#, "1 error(s) decoding:\n\n* 'Meta' expected a map, got 'string'"),
         (
             #"{"Listeners":[{"Services":["x"]},{"Services":[{"Name":[]}]}]}"#,
@@ -79,7 +108,8 @@ struct LooseObjectReaderTests {
                 + "* 'Listeners[1].Services[0].Name' expected type 'string', got unconvertible type '[]interface {}', "
                 + "value: '[]'"
         ),
-    ]) func refusals_areMapstructures(_ text: String, _ message: String) {
+    ])
+    func refusals_areMapstructures(_ text: String, _ message: String) {
         #expect(throws: FormatError(message)) { try read(text, .init(release: .v1_16)) }
     }
 

@@ -21,14 +21,22 @@ struct Mutator {
         for _ in 0...below(4) {
             let place = below(bytes.count)
             switch below(6) {
-            case 0 where !bytes.isEmpty: bytes.remove(at: place)
-            case 1 where !bytes.isEmpty: bytes[place] = alphabet[below(alphabet.count)]
+            case 0 where !bytes.isEmpty:
+                bytes.remove(at: place)
+            case 1 where !bytes.isEmpty:
+                bytes[place] = alphabet[below(alphabet.count)]
             case 2 where bytes.count < 400:
-                bytes.insert(contentsOf: bytes[place..<place + below(bytes.count - place)], at: below(bytes.count))
-            case 3: bytes.removeLast(below(bytes.count))
-            default: bytes.insert(alphabet[below(alphabet.count)], at: place)
+                bytes.insert(
+                    contentsOf: bytes[place..<place + below(bytes.count - place)],
+                    at: below(bytes.count)
+                )
+            case 3:
+                bytes.removeLast(below(bytes.count))
+            default:
+                bytes.insert(alphabet[below(alphabet.count)], at: place)
             }
         }
+
         return bytes
     }
 }

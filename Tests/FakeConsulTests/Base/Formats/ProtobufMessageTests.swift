@@ -27,15 +27,26 @@ struct ProtobufMessageTests {
 
     @Test(
         arguments: [
-            [0x08], [0x0a], [0x0a, 2, 0], [0x00, 0], [0x0b], [0x0c], [0x09, 0], [0x0d, 0], [0x0f],
+            [0x08],
+            [0x0a],
+            [0x0a, 2, 0],
+            [0x00, 0],
+            [0x0b],
+            [0x0c],
+            [0x09, 0],
+            [0x0d, 0],
+            [0x0f],
             [0x08] + [UInt8](repeating: 0xff, count: 10),
             [0x0a, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1],
-        ] as [[UInt8]]) func brokenBytes_areRefused(_ bytes: [UInt8])
-    {
+        ] as [[UInt8]]
+    )
+    func brokenBytes_areRefused(_ bytes: [UInt8]) {
         do throws(FormatError) {
             _ = try ProtobufMessage(bytes)
             Issue.record("\(bytes) was taken")
-        } catch { expectEqual(error.message, "proto: cannot parse invalid wire-format data") }
+        } catch {
+            expectEqual(error.message, "proto: cannot parse invalid wire-format data")
+        }
     }
 
     @Test func invalidUTF8_isRefused() throws {

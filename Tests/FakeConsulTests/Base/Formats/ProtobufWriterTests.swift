@@ -12,6 +12,7 @@ struct ProtobufWriterTests {
         writer.text(2, "")
         writer.texts(3, [])
         expect(writer.bytes.isEmpty)
+
         writer.texts(3, [""])
         writer.message(4) { _ in }
         expectEqual(writer.bytes, [0x1a, 0, 0x22, 0])
@@ -23,6 +24,7 @@ struct ProtobufWriterTests {
             writer.uint(18, number)
             try expectEqual(ProtobufMessage(writer.bytes).uint(18), number)
         }
+
         var writer = ProtobufWriter()
         writer.uint(1, 300)
         expectEqual(writer.bytes, [0x08, 0xac, 0x02])

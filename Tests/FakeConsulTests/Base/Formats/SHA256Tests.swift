@@ -6,12 +6,15 @@ import Testing
 @testable import FakeConsul
 
 struct SHA256Tests {
-    private func bytes(_ count: Int) -> [UInt8] { (0..<count).map { UInt8(($0 * 7 + 3) % 251) } }
+    private func bytes(_ count: Int) -> [UInt8] {
+        (0..<count).map { UInt8(($0 * 7 + 3) % 251) }
+    }
 
     @Test func hash_isThatOfTheStandard() {
         expectEqual(
             Hex.encode(SHA256.hash(Array("abc".utf8))),
-            "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad")
+            "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad"
+        )
     }
 
     /// Around the edges of the blocks.
@@ -30,7 +33,8 @@ struct SHA256Tests {
         (129, "956f5da998f608be52587f28902b608909b661f99a1b300e3d3046b4f69f6fb5"),
         (256, "5b1eaad64c2d253d58ed69ccef0eceaf5175bf9ecb153a21b72c429f6fb788e8"),
         (1000, "a9425c416f534025a4e2422bd14adba4ec3d4a68d10c3329be8df612964d2b6e"),
-    ]) func hash_ofEveryLength(_ count: Int, _ expected: String) {
+    ])
+    func hash_ofEveryLength(_ count: Int, _ expected: String) {
         expectEqual(Hex.encode(SHA256.hash(bytes(count))), expected)
     }
 }

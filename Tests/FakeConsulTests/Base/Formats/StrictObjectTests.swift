@@ -6,30 +6,40 @@ import Testing
 @testable import FakeConsul
 
 struct StrictObjectTests {
-    private func object(_ json: String) throws -> StrictObject { try StrictObject(Array(json.utf8)) }
+    private func object(_ json: String) throws -> StrictObject {
+        try StrictObject(Array(json.utf8))
+    }
 
     @Test func fields_areTakenOnce_andTheRestIsRefused() throws {
         var object = try object(#"{"a": "x", "n": 7, "t": true, "d": "1.5s", "l": ["p"], "o": {"i": 1}, "null": null}"#)
         let text = try object.text("a")
         expectEqual(text, "x")
+
         let again = try object.text("a")
         expectNil(again)
+
         let number = try object.integer("n", in: 0...10)
         expectEqual(number, 7)
+
         let flag = try object.bool("t")
         expectEqual(flag, true)
+
         let duration = try object.duration("d")
         expectEqual(duration, .milliseconds(1500))
+
         let list = try object.texts("l", upTo: 1)
         expectEqual(list, ["p"])
+
         let null = try object.text("null")
         expectNil(null)
         #expect(throws: SettingError("unknown field; did you mean a?", field: "o")) { try object.finish() }
+
         let found = try object.object("o")
         var inner = try require(found)
         #expect(throws: SettingError("must be a whole number from 2 to 3, not 1", field: "o.i")) {
             try inner.integer("i", in: 2...3)
         }
+
         try object.finish()
     }
 

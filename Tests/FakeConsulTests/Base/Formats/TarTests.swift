@@ -9,14 +9,21 @@ struct TarTests {
     private var archive: [UInt8] {
         var writer = TarWriter()
         writer.add(name: "meta.json", content: Array("{}\n".utf8), modified: 1_700_000_000)
-        writer.add(name: "state.bin", content: [UInt8](repeating: 7, count: 1_000), modified: 1_700_000_000)
+        writer.add(
+            name: "state.bin",
+            content: [UInt8](repeating: 7, count: 1_000),
+            modified: 1_700_000_000
+        )
+
         return writer.finish()
     }
 
     private func files(_ bytes: [UInt8]) throws -> [TarFile] {
         var reader = TarReader(bytes)
         var files: [TarFile] = []
-        while let file = try reader.next() { files.append(file) }
+        while let file = try reader.next() {
+            files.append(file)
+        }
         return files
     }
 
@@ -44,6 +51,7 @@ struct TarTests {
         var bytes = writer.finish()
         retype(&bytes, at: 0, "x")
         try expectEqual(files(bytes), [TarFile(name: "from-records", content: Array("1".utf8))])
+
         retype(&bytes, at: 0, "L")
         try expectEqual(files(bytes).map(\.name), ["21 path=from-records\n"])
     }
@@ -61,9 +69,11 @@ struct TarTests {
         wrongSum[0] ^= 1
         var cut = archive
         cut.removeLast(cut.count - 1_600)
+
         for bytes in [wrongSum, cut, [UInt8](repeating: 1, count: 512), [1]] {
             #expect(throws: FormatError.self) { try files(bytes) }
         }
+
         #expect(throws: Never.self) { try files([]) }
     }
 }

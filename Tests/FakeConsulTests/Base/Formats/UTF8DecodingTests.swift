@@ -17,10 +17,18 @@ struct UTF8DecodingTests {
 
     @Test(
         arguments: [
-            [0x80], [0xc0, 0x80], [0xe0, 0x80, 0x80], [0xed, 0xa0, 0x80], [0xf4, 0x90, 0x80, 0x80], [0xff],
+            [0x80],
+            [0xc0, 0x80],
+            [0xe0, 0x80, 0x80],
+            [0xed, 0xa0, 0x80],
+            [0xf4, 0x90, 0x80, 0x80],
+            [0xff],
             [0xe2, 0x82],
-        ] as [[UInt8]]) func whatIsNoUTF8_isOneByteOfReplacement(_ bytes: [UInt8])
-    { expectEqual(bytes.decodeScalar(at: 0), .invalid) }
+        ] as [[UInt8]]
+    )
+    func whatIsNoUTF8_isOneByteOfReplacement(_ bytes: [UInt8]) {
+        expectEqual(bytes.decodeScalar(at: 0), .invalid)
+    }
 
     @Test func sameBytes_isStricterThanEquality() {
         expectEqual("\u{e9}", "e\u{301}")

@@ -16,10 +16,13 @@ struct ChunkedDecoderTests {
     }
 
     @Test(arguments: [
-        ("3\r\nabc\r\n0\r\n\r\nrest", "abc", "rest"), ("3\nabc\r\n0\n\r\n", "abc", ""),
+        ("3\r\nabc\r\n0\r\n\r\nrest", "abc", "rest"),
+        ("3\nabc\r\n0\n\r\n", "abc", ""),
         ("3;name=\"v\"\r\nabc\r\nA\r\n0123456789\r\n000\r\n\r\n", "abc0123456789", ""),
-        ("3 \t\r\nabc\r\n0\r\n\r\n", "abc", ""), ("0\r\nT: 1\r\nU: 2\r\n\r\nrest", "", "rest"),
-    ]) func body_isRead_whenChunksAreWellFormed(_ text: String, _ body: String, _ rest: String) {
+        ("3 \t\r\nabc\r\n0\r\n\r\n", "abc", ""),
+        ("0\r\nT: 1\r\nU: 2\r\n\r\nrest", "", "rest"),
+    ])
+    func body_isRead_whenChunksAreWellFormed(_ text: String, _ body: String, _ rest: String) {
         let (progress, read, left) = decode(text)
         expectEqual(progress, .finished)
         expectEqual(read, body)
@@ -27,10 +30,16 @@ struct ChunkedDecoderTests {
     }
 
     @Test(arguments: [
-        ("x\r\n", ChunkedDecoder.Failure.invalidLength), ("3 ;x\r\nabc", .invalidLength), ("-1\r\n", .invalidLength),
-        ("0x3\r\n", .invalidLength), ("00000000000000001\r\n", .lengthTooLarge), ("3\r\nabcd\r\n", .malformed),
-        ("3\r\nabc\n0\r\n\r\n", .malformed), ("0\r\nnot a field\r\n\r\n", .malformedTrailer),
-    ]) func failure_isGos_whenChunksAreMalformed(_ text: String, _ failure: ChunkedDecoder.Failure) {
+        ("x\r\n", ChunkedDecoder.Failure.invalidLength),
+        ("3 ;x\r\nabc", .invalidLength),
+        ("-1\r\n", .invalidLength),
+        ("0x3\r\n", .invalidLength),
+        ("00000000000000001\r\n", .lengthTooLarge),
+        ("3\r\nabcd\r\n", .malformed),
+        ("3\r\nabc\n0\r\n\r\n", .malformed),
+        ("0\r\nnot a field\r\n\r\n", .malformedTrailer),
+    ])
+    func failure_isGos_whenChunksAreMalformed(_ text: String, _ failure: ChunkedDecoder.Failure) {
         expectEqual(decode(text).0, .failed(failure))
     }
 
@@ -45,5 +54,7 @@ struct ChunkedDecoderTests {
         expectEqual(decode(String(repeating: chunk, count: 20)).0, .failed(.tooMuchOverhead))
     }
 
-    @Test func length_isKept_whenItIsHuge() { expectEqual(decode("ffffffffffffffff\r\nabc").0, .needsMore) }
+    @Test func length_isKept_whenItIsHuge() {
+        expectEqual(decode("ffffffffffffffff\r\nabc").0, .needsMore)
+    }
 }

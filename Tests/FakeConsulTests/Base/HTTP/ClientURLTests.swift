@@ -15,6 +15,7 @@ struct ClientURLTests {
         expectEqual(url.port, "8080")
         expectEqual(url.requestTarget, "/a%20b/c?q=1&r")
         expectEqual(url.text, "http://user:***@[::1]:8080/a%20b/c?q=1&r")
+
         let plain = try ClientURL(parsing: "https://web")
         expectEqual(plain.port, "443")
         expectEqual(plain.requestTarget, "/")
@@ -22,17 +23,26 @@ struct ClientURLTests {
     }
 
     @Test(arguments: [
-        (":x", "missing protocol scheme"), ("a\u{1}", "net/url: invalid control character in URL"),
-        ("1:2/x", "first path segment in URL cannot contain colon"), ("http://a:b/", "invalid port \":b\" after host"),
+        (":x", "missing protocol scheme"),
+        ("a\u{1}", "net/url: invalid control character in URL"),
+        ("1:2/x", "first path segment in URL cannot contain colon"),
+        ("http://a:b/", "invalid port \":b\" after host"),
         ("http://h/%4", "invalid URL escape \"%4\""),
-    ]) func failure_isGos(_ text: String, _ reason: String) {
+    ])
+    func failure_isGos(_ text: String, _ reason: String) {
         #expect(throws: FormatError(reason)) { try ClientURL(parsing: text) }
     }
 
     @Test(arguments: [
-        ("http://b/x", "http://b/x"), ("//b/x", "http://b/x"), ("/x?y", "http://a/x?y"), ("x", "http://a/p/x"),
-        ("../x", "http://a/x"), ("?z", "http://a/p/q?z"), ("./", "http://a/p/"),
-    ]) func location_isResolved(_ location: String, _ expected: String) throws {
+        ("http://b/x", "http://b/x"),
+        ("//b/x", "http://b/x"),
+        ("/x?y", "http://a/x?y"),
+        ("x", "http://a/p/x"),
+        ("../x", "http://a/x"),
+        ("?z", "http://a/p/q?z"),
+        ("./", "http://a/p/"),
+    ])
+    func location_isResolved(_ location: String, _ expected: String) throws {
         let base = try ClientURL(parsing: "http://a/p/q?r")
         try expectEqual(base.resolving(location).text, expected)
     }

@@ -7,18 +7,41 @@ import Testing
 
 struct GoPathTests {
     @Test(arguments: [
-        ("/v1/kv/a", "/v1/kv/a"), ("/v1/kv/", "/v1/kv/"), ("/", "/"), ("", "/"), ("v1", "/v1"),
-        ("/v1//catalog/nodes", "/v1/catalog/nodes"), ("/v1/kv//lead", "/v1/kv/lead"), ("//", "/"), ("/a/./b", "/a/b"),
-        ("/a/../b/", "/b/"), ("/../..", "/"), ("/a/.", "/a"), ("/a/./", "/a/"), ("/a/..", "/"), ("/...", "/..."),
-        ("/.a", "/.a"), ("/a..", "/a.."), ("/..a", "/..a"),
-    ]) func clean_isThatOfServeMux(_ path: String, _ cleaned: String) {
+        ("/v1/kv/a", "/v1/kv/a"),
+        ("/v1/kv/", "/v1/kv/"),
+        ("/", "/"),
+        ("", "/"),
+        ("v1", "/v1"),
+        ("/v1//catalog/nodes", "/v1/catalog/nodes"),
+        ("/v1/kv//lead", "/v1/kv/lead"),
+        ("//", "/"),
+        ("/a/./b", "/a/b"),
+        ("/a/../b/", "/b/"),
+        ("/../..", "/"),
+        ("/a/.", "/a"),
+        ("/a/./", "/a/"),
+        ("/a/..", "/"),
+        ("/...", "/..."),
+        ("/.a", "/.a"),
+        ("/a..", "/a.."),
+        ("/..a", "/..a"),
+    ])
+    func clean_isThatOfServeMux(_ path: String, _ cleaned: String) {
         expectEqual(String(decoding: GoPath.clean(Array(path.utf8)), as: UTF8.self), cleaned)
     }
 
     @Test(arguments: [
-        ("a/b/", "a/b/"), ("a//./b", "a/b"), ("a/..", "."), ("a/../", "./"), ("../a", "../a"), ("a/../../b", "../b"),
-        ("/../a", "/a"), ("./", "./"), ("..", ".."),
-    ]) func tidied_isThatOfPathClean_withTheLastSlash(_ path: String, _ tidied: String) {
+        ("a/b/", "a/b/"),
+        ("a//./b", "a/b"),
+        ("a/..", "."),
+        ("a/../", "./"),
+        ("../a", "../a"),
+        ("a/../../b", "../b"),
+        ("/../a", "/a"),
+        ("./", "./"),
+        ("..", ".."),
+    ])
+    func tidied_isThatOfPathClean_withTheLastSlash(_ path: String, _ tidied: String) {
         expectEqual(String(decoding: GoPath.tidied(Array(path.utf8)), as: UTF8.self), tidied)
     }
 }

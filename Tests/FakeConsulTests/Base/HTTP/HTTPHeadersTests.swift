@@ -25,6 +25,7 @@ struct HTTPHeadersTests {
         headers.add(token, "d")
         expectEqual(headers.all(token), ["c", "d"])
         expectEqual(headers.fields.map(\.name.name), ["Host", "X-Consul-Token", "X-Consul-Token"])
+
         headers[.host] = nil
         expectNil(headers[.host])
     }

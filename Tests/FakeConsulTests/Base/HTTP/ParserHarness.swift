@@ -9,7 +9,9 @@ struct ParserHarness {
     var ends = false
 
     /// `GET /path 1.1 body` for a request, `400` or `400: detail` for a refusal, `100` for a wanted continue, in order.
-    func outputs(of text: String) -> [String] { outputs(of: Array(text.utf8)) }
+    func outputs(of text: String) -> [String] {
+        outputs(of: Array(text.utf8))
+    }
 
     func outputs(of bytes: [UInt8]) -> [String] {
         var parser = RequestParser(remoteAddress: "1.2.3.4:5")
@@ -21,10 +23,12 @@ struct ParserHarness {
             position = end
             drain(&parser, into: &found)
         }
+
         if ends {
             parser.end()
             drain(&parser, into: &found)
         }
+
         return found
     }
 
@@ -35,15 +39,19 @@ struct ParserHarness {
         while case .request(let request, let framing) = parser.next(bodyLimit: { _ in limit }) {
             found.append((request, framing))
         }
+
         return found
     }
 
     private func drain(_ parser: inout RequestParser, into found: inout [String]) {
         while true {
             switch parser.next(bodyLimit: { _ in limit }) {
-            case .needsMore: return
-            case .sendContinue: found.append("100")
-            case .request(let request, let framing): found.append(describe(request, framing))
+            case .needsMore:
+                return
+            case .sendContinue:
+                found.append("100")
+            case .request(let request, let framing):
+                found.append(describe(request, framing))
             case .refused(let refusal):
                 found.append("\(refusal.status.code)" + (refusal.detail.map { ": \($0)" } ?? ""))
             }
@@ -52,12 +60,25 @@ struct ParserHarness {
 
     private func describe(_ request: Request, _ framing: MessageFraming) -> String {
         var words = ["\(request.method.name) \(request.rawPath)"]
-        if !request.rawQuery.isEmpty { words.append("?\(request.rawQuery)") }
-        if !request.body.isEmpty { words.append("[\(String(decoding: request.body, as: UTF8.self))]") }
-        if let fault = request.bodyFault { words.append("fault: \(fault.goText)") }
-        if !framing.isHTTP11 { words.append("1.0") }
-        if framing.wantsClose { words.append("close") }
-        if framing.mustClose { words.append("must close") }
+        if !request.rawQuery.isEmpty {
+            words.append("?\(request.rawQuery)")
+        }
+        if !request.body.isEmpty {
+            words.append("[\(String(decoding: request.body, as: UTF8.self))]")
+        }
+        if let fault = request.bodyFault {
+            words.append("fault: \(fault.goText)")
+        }
+        if !framing.isHTTP11 {
+            words.append("1.0")
+        }
+        if framing.wantsClose {
+            words.append("close")
+        }
+        if framing.mustClose {
+            words.append("must close")
+        }
+
         return words.joined(separator: " ")
     }
 }

@@ -9,13 +9,19 @@ struct ProtocolRefusalTests {
     @Test(arguments: [
         (ProtocolRefusal.malformed, "400 Bad Request", "400 Bad Request"),
         (
-            .missingHost, "400 Bad Request: missing required Host header",
+            .missingHost,
+            "400 Bad Request: missing required Host header",
             "400 Bad Request: missing required Host header"
-        ), (.headTooLarge, "431 Request Header Fields Too Large", "431 Request Header Fields Too Large"),
+        ),
+        (.headTooLarge, "431 Request Header Fields Too Large", "431 Request Header Fields Too Large"),
         (.unsupportedTransferEncoding, "501 Not Implemented", "Unsupported transfer encoding"),
-    ]) func bytes_areGos(_ refusal: ProtocolRefusal, _ line: String, _ body: String) {
+    ])
+    func bytes_areGos(_ refusal: ProtocolRefusal, _ line: String, _ body: String) {
         let fields = "Content-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n"
-        expectEqual(String(decoding: refusal.bytes, as: UTF8.self), "HTTP/1.1 \(line)\r\n\(fields)\(body)")
+        expectEqual(
+            String(decoding: refusal.bytes, as: UTF8.self),
+            "HTTP/1.1 \(line)\r\n\(fields)\(body)"
+        )
     }
 
     @Test func asteriskForm_isAnsweredForTheServerAsAWhole() throws {

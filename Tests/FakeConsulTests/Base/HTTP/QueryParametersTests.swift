@@ -27,5 +27,7 @@ struct QueryParametersTests {
         expect(!QueryParameters.parse("a=1&&b").isMalformed)
     }
 
-    @Test func emptyInput_givesNothing() { expect(QueryParameters.parse("").pairs.isEmpty) }
+    @Test func emptyInput_givesNothing() {
+        expect(QueryParameters.parse("").pairs.isEmpty)
+    }
 }

@@ -14,13 +14,16 @@ struct RequestParserMutationTests {
         "PUT /x HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n5;e=1\r\nhello\r\n0\r\nT: 1\r\n\r\n",
         "POST http://u@[::1]:8/p?q HTTP/1.1\r\nHost: h\r\nConnection: close, x\r\nA: b\r\n c\r\n\r\n",
     ].map { Array($0.utf8) }
+
     private static let spice = Array("\r\n \t:;,%?/#*0f9-+[]@\u{0}\u{7f}".utf8) + [0x80, 0xff]
 
-    @Test(arguments: Effort.seeds(2)) func mutatedRequests_giveTheSame_howeverTheyAreCut(seed: UInt64) {
+    @Test(arguments: Effort.seeds(2))
+    func mutatedRequests_giveTheSame_howeverTheyAreCut(seed: UInt64) {
         var random = SplitMix(state: seed)
         for round in 0..<Effort.rounds(10_000) {
             let bytes = mutated(&random)
             let whole = ParserHarness(ends: true).outputs(of: bytes)
+
             // Cutting is the dearer half: every eighth is enough to find a difference.
             if round % 8 == 0 {
                 let cut = ParserHarness(pieceSize: 1 + random.below(7), ends: true).outputs(of: bytes)
@@ -41,6 +44,7 @@ struct RequestParserMutationTests {
             default: bytes.removeLast(random.below(min(20, bytes.count)))
             }
         }
+
         return bytes
     }
 }

@@ -9,8 +9,10 @@ import Testing
 struct RequestParserTests {
     static let heads: [(String, [String])] = [
         ("GET /v1/kv/a?raw HTTP/1.1\r\nHost: x\r\n\r\n", ["GET /v1/kv/a ?raw"]),
-        ("GET / HTTP/1.1\nHost: x\n\n", ["GET /"]), ("GET / HTTP/1.2\r\nHost: x\r\n\r\n", ["GET /"]),
-        ("BREW / HTTP/1.1\r\nHost: x\r\n\r\n", ["BREW /"]), ("GET / HTTP/1.0\r\n\r\n", ["GET / 1.0 close"]),
+        ("GET / HTTP/1.1\nHost: x\n\n", ["GET /"]),
+        ("GET / HTTP/1.2\r\nHost: x\r\n\r\n", ["GET /"]),
+        ("BREW / HTTP/1.1\r\nHost: x\r\n\r\n", ["BREW /"]),
+        ("GET / HTTP/1.0\r\n\r\n", ["GET / 1.0 close"]),
         ("GET / HTTP/1.0\r\nConnection: keep-alive\r\n\r\n", ["GET / 1.0"]),
         ("GET / HTTP/1.1\r\nHost: x\r\nConnection: foo, Close\r\n\r\n", ["GET / close"]),
         ("GET / HTTP/1.1\r\n\r\n", ["400: missing required Host header"]),
@@ -19,11 +21,17 @@ struct RequestParserTests {
         ("GET / HTTP/1.1\r\nHost: a\r\nHost: a\r\n\r\n", ["400"]),
         ("GET / HTTP/2.0\r\nHost: x\r\n\r\n", ["505: unsupported protocol version"]),
         ("GET / HTTP/0.9\r\nHost: x\r\n\r\n", ["505: unsupported protocol version"]),
-        ("PRI * HTTP/2.0\r\n\r\n", ["PRI *"]), ("GET / HTTP/1.1 \r\nHost: x\r\n\r\n", ["400"]),
-        ("GET  / HTTP/1.1\r\nHost: x\r\n\r\n", ["400"]), ("GET /a b HTTP/1.1\r\nHost: x\r\n\r\n", ["400"]),
-        ("GET /\r\n", ["400"]), ("GET / http/1.1\r\n", ["400"]), ("GET / HTTP/1.10\r\n", ["400"]),
-        ("G@T / HTTP/1.1\r\n", ["400"]), (" GET / HTTP/1.1\r\n", ["400"]),
-        ("\r\nGET / HTTP/1.1\r\nHost: x\r\n\r\n", ["400"]), ("GET / HTTP/1.1\r\n Host: x\r\n\r\n", ["400"]),
+        ("PRI * HTTP/2.0\r\n\r\n", ["PRI *"]),
+        ("GET / HTTP/1.1 \r\nHost: x\r\n\r\n", ["400"]),
+        ("GET  / HTTP/1.1\r\nHost: x\r\n\r\n", ["400"]),
+        ("GET /a b HTTP/1.1\r\nHost: x\r\n\r\n", ["400"]),
+        ("GET /\r\n", ["400"]),
+        ("GET / http/1.1\r\n", ["400"]),
+        ("GET / HTTP/1.10\r\n", ["400"]),
+        ("G@T / HTTP/1.1\r\n", ["400"]),
+        (" GET / HTTP/1.1\r\n", ["400"]),
+        ("\r\nGET / HTTP/1.1\r\nHost: x\r\n\r\n", ["400"]),
+        ("GET / HTTP/1.1\r\n Host: x\r\n\r\n", ["400"]),
         ("GET / HTTP/1.1\r\nHost: x\r\nbroken\r\n\r\n", ["400"]),
         ("GET / HTTP/1.1\r\nHost: x\r\nA b: c\r\n\r\n", ["400: invalid header name"]),
         ("GET / HTTP/1.1\r\nHost : x\r\nHost: x\r\n\r\n", ["400: invalid header name"]),
@@ -36,18 +44,23 @@ struct RequestParserTests {
     ]
 
     static let targets: [(String, [String])] = [
-        ("GET /%zz HTTP/1.1\r\nHost: x\r\n\r\n", ["400"]), ("GET /%4 HTTP/1.1\r\nHost: x\r\n\r\n", ["400"]),
+        ("GET /%zz HTTP/1.1\r\nHost: x\r\n\r\n", ["400"]),
+        ("GET /%4 HTTP/1.1\r\nHost: x\r\n\r\n", ["400"]),
         ("GET /?%zz HTTP/1.1\r\nHost: x\r\n\r\n", ["GET / ?%zz"]),
         ("GET /a%2Fb?c?d HTTP/1.1\r\nHost: x\r\n\r\n", ["GET /a%2Fb ?c?d"]),
-        ("GET /é HTTP/1.1\r\nHost: x\r\n\r\n", ["GET /é"]), ("GET /\u{7f} HTTP/1.1\r\nHost: x\r\n\r\n", ["400"]),
-        ("GET v1 HTTP/1.1\r\nHost: x\r\n\r\n", ["400"]), ("GET ?a HTTP/1.1\r\nHost: x\r\n\r\n", ["400"]),
+        ("GET /é HTTP/1.1\r\nHost: x\r\n\r\n", ["GET /é"]),
+        ("GET /\u{7f} HTTP/1.1\r\nHost: x\r\n\r\n", ["400"]),
+        ("GET v1 HTTP/1.1\r\nHost: x\r\n\r\n", ["400"]),
+        ("GET ?a HTTP/1.1\r\nHost: x\r\n\r\n", ["400"]),
         ("OPTIONS * HTTP/1.1\r\nHost: x\r\n\r\n", ["OPTIONS *"]),
         ("GET http://h:8500/v1?q HTTP/1.1\r\nHost: x\r\n\r\n", ["GET /v1 ?q"]),
         ("GET http://u:p@[::1]:8500/v1 HTTP/1.1\r\nHost: x\r\n\r\n", ["GET /v1"]),
         ("GET http://h HTTP/1.1\r\nHost: x\r\n\r\n", ["GET "]),
         ("GET http://h:8x/ HTTP/1.1\r\nHost: x\r\n\r\n", ["400"]),
-        ("GET http://h^/ HTTP/1.1\r\nHost: x\r\n\r\n", ["400"]), ("GET mailto:a HTTP/1.1\r\nHost: x\r\n\r\n", ["GET "]),
-        ("GET :a HTTP/1.1\r\nHost: x\r\n\r\n", ["400"]), ("CONNECT h:443 HTTP/1.1\r\n\r\n", ["CONNECT "]),
+        ("GET http://h^/ HTTP/1.1\r\nHost: x\r\n\r\n", ["400"]),
+        ("GET mailto:a HTTP/1.1\r\nHost: x\r\n\r\n", ["GET "]),
+        ("GET :a HTTP/1.1\r\nHost: x\r\n\r\n", ["400"]),
+        ("CONNECT h:443 HTTP/1.1\r\n\r\n", ["CONNECT "]),
         ("CONNECT /rpc HTTP/1.1\r\n\r\n", ["CONNECT /rpc"]),
     ]
 
@@ -55,7 +68,8 @@ struct RequestParserTests {
         (
             "PUT /a HTTP/1.1\r\nHost: x\r\nContent-Length: 3\r\n\r\nabcGET / HTTP/1.0\r\n\r\n",
             ["PUT /a [abc]", "GET / 1.0 close"]
-        ), ("PUT /a HTTP/1.1\r\nHost: x\r\nContent-Length: 003\r\n\r\nabc", ["PUT /a [abc]"]),
+        ),
+        ("PUT /a HTTP/1.1\r\nHost: x\r\nContent-Length: 003\r\n\r\nabc", ["PUT /a [abc]"]),
         ("PUT /a HTTP/1.1\r\nHost: x\r\nContent-Length: +3\r\n\r\nabc", ["400"]),
         ("PUT /a HTTP/1.1\r\nHost: x\r\nContent-Length: -1\r\n\r\n", ["400"]),
         ("PUT /a HTTP/1.1\r\nHost: x\r\nContent-Length: 9223372036854775808\r\n\r\n", ["400"]),
@@ -73,7 +87,8 @@ struct RequestParserTests {
         (
             "PUT /a HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n0\r\n\r\n",
             ["PUT /a [a]"]
-        ), ("PUT /a HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\nTrailer: Content-Length\r\n\r\n", ["400"]),
+        ),
+        ("PUT /a HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\nTrailer: Content-Length\r\n\r\n", ["400"]),
         (
             "POST /a HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\n\r\na\r\n\r\nGET /b HTTP/1.0\r\n\r\n",
             ["POST /a [a]", "GET /b 1.0 close"]
@@ -81,13 +96,15 @@ struct RequestParserTests {
         ("PUT /a HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\n\r\na\r\nGET /b HTTP/1.0\r\n\r\n", ["PUT /a [a]", "400"]),
     ]
 
-    @Test(arguments: heads + targets + bodies) func outcome_isGos(_ text: String, _ expected: [String]) {
+    @Test(arguments: heads + targets + bodies)
+    func outcome_isGos(_ text: String, _ expected: [String]) {
         expectEqual(ParserHarness().outputs(of: text), expected)
     }
 
-    @Test(arguments: heads + targets + bodies) func outcome_isTheSame_whenBytesComeOneByOne(
-        _ text: String, _ expected: [String]
-    ) { expectEqual(ParserHarness(pieceSize: 1).outputs(of: text), expected) }
+    @Test(arguments: heads + targets + bodies)
+    func outcome_isTheSame_whenBytesComeOneByOne(_ text: String, _ expected: [String]) {
+        expectEqual(ParserHarness(pieceSize: 1).outputs(of: text), expected)
+    }
 
     @Test func pipelinedRequests_comeOutInOrder() {
         let one = "GET /1 HTTP/1.1\r\nHost: x\r\n\r\n"
@@ -99,7 +116,10 @@ struct RequestParserTests {
         let long = String(repeating: "a", count: 1 << 20)
         let head = "GET / HTTP/1.1\r\nHost: x\r\nA: \(long)\r\n"
         expectEqual(ParserHarness().outputs(of: head + "\r\n"), ["GET /"])
-        expectEqual(ParserHarness().outputs(of: head + "B: \(String(repeating: "b", count: 5000))\r\n\r\n"), ["431"])
+        expectEqual(
+            ParserHarness().outputs(of: head + "B: \(String(repeating: "b", count: 5000))\r\n\r\n"),
+            ["431"]
+        )
         expectEqual(ParserHarness(pieceSize: 4096).outputs(of: "GET /" + long + long), ["431"])
     }
 
@@ -108,9 +128,15 @@ struct RequestParserTests {
         let next = "GET /b HTTP/1.0\r\n\r\n"
         let small = head + "101\r\n\r\n" + String(repeating: "x", count: 101) + next
         expectEqual(
-            ParserHarness().outputs(of: small), ["PUT /a fault: http: request body too large", "GET /b 1.0 close"])
+            ParserHarness().outputs(of: small),
+            ["PUT /a fault: http: request body too large", "GET /b 1.0 close"]
+        )
+
         let large = head + "104857600\r\n\r\nxxx"
-        expectEqual(ParserHarness().outputs(of: large), ["PUT /a fault: http: request body too large must close"])
+        expectEqual(
+            ParserHarness().outputs(of: large),
+            ["PUT /a fault: http: request body too large must close"]
+        )
         expectEqual(ParserHarness().requests(in: large).first?.request.contentLength, 104_857_600)
     }
 
@@ -118,7 +144,8 @@ struct RequestParserTests {
         let head = "PUT /a HTTP/1.1\r\nHost: x\r\nExpect: 100-Continue\r\nContent-Length: "
         expectEqual(ParserHarness(pieceSize: 1).outputs(of: head + "2\r\n\r\nhi"), ["100", "PUT /a [hi]"])
         expectEqual(
-            ParserHarness().outputs(of: head + "101\r\n\r\n"), ["PUT /a fault: http: request body too large must close"]
+            ParserHarness().outputs(of: head + "101\r\n\r\n"),
+            ["PUT /a fault: http: request body too large must close"]
         )
         expectEqual(ParserHarness().outputs(of: head + "0\r\n\r\n"), ["PUT /a"])
     }
@@ -159,13 +186,16 @@ struct RequestParserTests {
     @Test func buffer_isEmpty_whenEverythingIsRead() {
         var parser = RequestParser()
         expect(parser.isIdle)
+
         Array("GET / HT".utf8).withUnsafeBytes { parser.feed($0) }
         expect(!parser.isIdle)
+
         Array("TP/1.0\r\n\r\n".utf8).withUnsafeBytes { parser.feed($0) }
         guard case .request = parser.next(bodyLimit: { _ in 0 }) else {
-            Issue.record("no request");
+            Issue.record("no request")
             return
         }
+
         expect(parser.isIdle)
         expectEqual(parser.bufferedCount, 0)
     }

@@ -13,15 +13,24 @@ struct ResponseParserTests {
         var words = ""
         var body: [UInt8] = []
         var position = 0
+
         while true {
             switch parser.next() {
-            case .head(let head): words += head.status + "|"
-            case .body(let more): body += more
-            case .finished: return words + String(decoding: body, as: UTF8.self) + "|"
-            case .failed(let failure): return words + String(decoding: body, as: UTF8.self) + "|" + failure
+            case .head(let head):
+                words += head.status + "|"
+            case .body(let more):
+                body += more
+            case .finished:
+                return words + String(decoding: body, as: UTF8.self) + "|"
+            case .failed(let failure):
+                return words + String(decoding: body, as: UTF8.self) + "|" + failure
             case .needsMore:
                 let end = pieces < bytes.count - position ? position + pieces : bytes.count
-                if position == bytes.count { parser.end() } else { parser.feed(bytes[position..<end]) }
+                if position == bytes.count {
+                    parser.end()
+                } else {
+                    parser.feed(bytes[position..<end])
+                }
                 position = end
             }
         }
@@ -35,12 +44,14 @@ struct ResponseParserTests {
         ("HTTP/1.1 299 \r\nContent-Length: 0\r\n\r\n", "299 ||"),
         ("HTTP/1.1 200\r\nContent-Length: 0\r\n\r\n", "200||"),
         ("HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nabc", "200 OK|abc|unexpected EOF"),
-        ("HTTP/1.1 200 OK\r\nContent", "|unexpected EOF"), ("", "|EOF"),
+        ("HTTP/1.1 200 OK\r\nContent", "|unexpected EOF"),
+        ("", "|EOF"),
         ("SSH-2.0-x\r\n\r\n", "|malformed HTTP response \"SSH-2.0-x\""),
         ("HTTP/1.1 2x0 OK\r\n\r\n", "|malformed HTTP status code \"2x0\""),
         ("HTTX/1.1 200 OK\r\n\r\n", "|malformed HTTP version \"HTTX/1.1\""),
         ("HTTP/1.1 200 OK\r\nbroken\r\n\r\n", "|malformed MIME header line"),
-    ]) func answer_isReadAsByGo(_ text: String, _ expected: String) {
+    ])
+    func answer_isReadAsByGo(_ text: String, _ expected: String) {
         expectEqual(read(text), expected)
         expectEqual(read(text, pieces: 1), expected)
     }

@@ -8,16 +8,21 @@ import Testing
 struct ResponseWriterTests {
     private let date = Array("Mon, 02 Jan 2006 15:04:05 GMT".utf8)
 
-    private func write(_ response: Response, _ framing: MessageFraming = MessageFraming()) -> (
-        text: String, stays: Bool
-    ) {
+    private func write(
+        _ response: Response,
+        _ framing: MessageFraming = MessageFraming()
+    ) -> (text: String, stays: Bool) {
         var output: [UInt8] = []
         let stays = ResponseWriter(framing: framing, date: date).write(response, into: &output)
         return (String(decoding: output, as: UTF8.self), stays)
     }
 
     @Test func answer_hasDateAndLength() {
-        let response = Response(headers: HTTPHeaders([(.contentType, "application/json")]), body: Array("true".utf8))
+        let response = Response(
+            headers: HTTPHeaders([(.contentType, "application/json")]),
+            body: Array("true".utf8)
+        )
+
         let (text, stays) = write(response)
         expect(stays)
         expectEqual(
@@ -29,21 +34,30 @@ struct ResponseWriterTests {
             Content-Length: 4\r
             \r
             true
-            """)
+            """
+        )
     }
 
     @Test func unknownStatus_isWordedAsInGo() {
-        expect(write(Response(status: HTTPStatus(299))).text, hasPrefix: "HTTP/1.1 299 status code 299\r\n")
-        expect(write(Response(status: .payloadTooLarge)).text, hasPrefix: "HTTP/1.1 413 Request Entity Too Large\r\n")
+        expect(
+            write(Response(status: HTTPStatus(299))).text,
+            hasPrefix: "HTTP/1.1 299 status code 299\r\n"
+        )
+        expect(
+            write(Response(status: .payloadTooLarge)).text,
+            hasPrefix: "HTTP/1.1 413 Request Entity Too Large\r\n"
+        )
     }
 
     @Test func connection_closes_whenTheClientOrTheHandlerSaysSo() {
         let asked = write(Response(), MessageFraming(wantsClose: true))
         expect(!asked.stays)
         expect(asked.text, contains: "\r\nConnection: close\r\n")
+
         let forced = write(Response(), MessageFraming(mustClose: true))
         expect(!forced.stays)
         expect(forced.text, contains: "\r\nConnection: close\r\n")
+
         let handler = write(Response(headers: HTTPHeaders([(.connection, "close")])))
         expect(!handler.stays)
         expectEqual(handler.text.components("Connection"), 1)
@@ -54,13 +68,17 @@ struct ResponseWriterTests {
         expect(!plain.stays)
         expect(plain.text, hasPrefix: "HTTP/1.0 200 OK\r\n")
         expectEqual(plain.text.components("Connection"), 0)
+
         let kept = write(Response(), MessageFraming(isHTTP11: false, wantsHTTP10KeepAlive: true))
         expect(kept.stays)
         expect(kept.text, contains: "\r\nConnection: keep-alive\r\n")
     }
 
     @Test func headAnswer_hasTheLengthButNoBody() {
-        let answer = write(Response(status: .methodNotAllowed, body: Array("nope".utf8)), MessageFraming(method: .head))
+        let answer = write(
+            Response(status: .methodNotAllowed, body: Array("nope".utf8)),
+            MessageFraming(method: .head)
+        )
         expect(answer.text, contains: "Content-Length: 4\r\n")
         expect(answer.text, hasSuffix: "\r\n\r\n")
         expectEqual(write(Response(), MessageFraming(method: .head)).text.components("Content-Length"), 0)
@@ -82,6 +100,7 @@ struct ResponseWriterTests {
         var output: [UInt8] = []
         let writer = ResponseWriter(framing: MessageFraming(), date: date)
         expect(writer.begin(Response(), into: &output))
+
         writer.writePiece(Array("hello, stream 16".utf8), into: &output)
         writer.writePiece([], into: &output)
         writer.end(into: &output)
@@ -95,6 +114,7 @@ struct ResponseWriterTests {
         let framing = MessageFraming(isHTTP11: false, wantsHTTP10KeepAlive: true)
         let writer = ResponseWriter(framing: framing, date: date)
         expect(!writer.begin(Response(), into: &output))
+
         writer.writePiece(Array("hello".utf8), into: &output)
         writer.end(into: &output)
         expect(String(decoding: output, as: UTF8.self), hasSuffix: "\r\n\r\nhello")

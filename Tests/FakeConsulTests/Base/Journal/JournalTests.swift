@@ -17,8 +17,13 @@ struct JournalTests {
         world.world.journalReader.entries(match)
     }
 
-    private func verify(_ world: TestWorld, _ match: RequestMatch, _ expectation: JournalExpectation) -> JournalVerdict
-    { world.world.journalReader.verify(JournalCheck(JournalMatch(match), expectation)) }
+    private func verify(
+        _ world: TestWorld,
+        _ match: RequestMatch,
+        _ expectation: JournalExpectation
+    ) -> JournalVerdict {
+        world.world.journalReader.verify(JournalCheck(JournalMatch(match), expectation))
+    }
 
     @Test func request_isRecorded_withoutItsToken() throws {
         let world = try world()
@@ -40,6 +45,7 @@ struct JournalTests {
         expectEqual(entry.indexGot.map(String.init), response.headers[.consulIndex])
         expectEqual(entry.token, TokenMark("secret-1").text)
         expectNotEqual(entry.token, TokenMark("secret-2").text)
+
         var json = JSONWriter()
         entry.write(to: &json)
         expect(!String(decoding: json.bytes, as: UTF8.self).contains("secret"))
@@ -49,14 +55,19 @@ struct JournalTests {
 
     /// The old ACL endpoints take the token in their path, and Go refuses a query with a semicolon.
     @Test(arguments: [
-        ("/v1/acl/info/secret", "/v1/acl/info/<hidden>"), ("/v1/acl/clone/secret?x=1", "/v1/acl/clone/<hidden>"),
-        ("/v1/acl/destroy/secret/", "/v1/acl/destroy/<hidden>"), ("/v1/%61cl//info/secret", "/v1/acl/info/<hidden>"),
-        ("/v1/kv/a?x=1;token=secret", "/v1/kv/a"), ("/v1/kv/a?%74oken=secret;y", "/v1/kv/a"),
-    ]) func tokens_areHidden_whereverTheyAre(target: String, path: String) throws {
+        ("/v1/acl/info/secret", "/v1/acl/info/<hidden>"),
+        ("/v1/acl/clone/secret?x=1", "/v1/acl/clone/<hidden>"),
+        ("/v1/acl/destroy/secret/", "/v1/acl/destroy/<hidden>"),
+        ("/v1/%61cl//info/secret", "/v1/acl/info/<hidden>"),
+        ("/v1/kv/a?x=1;token=secret", "/v1/kv/a"),
+        ("/v1/kv/a?%74oken=secret;y", "/v1/kv/a"),
+    ])
+    func tokens_areHidden_whereverTheyAre(target: String, path: String) throws {
         let world = try world()
         _ = world.send("GET", target)
         let entry = try require(entries(world).last)
         expectEqual(entry.path, path)
+
         var json = JSONWriter()
         entry.write(to: &json)
         expect(!String(decoding: json.bytes, as: UTF8.self).contains("secret"))
@@ -75,12 +86,14 @@ struct JournalTests {
         let gone = world.submit("GET", "/v1/kv/a?index=\(index + 1)&why=hang_up")
         world.advance(by: .seconds(3))
         world.hangUp(gone)
+
         func entry(_ why: String) throws -> JournalEntry {
             let found = entries(world, JournalMatch(RequestMatch(query: [.equal("why", why)])))
             expectEqual(found.count, 1)
             expectEqual(found.first?.wake.rawValue, why)
             return try require(found.first)
         }
+
         try expectEqual(entry("key").blockedFor, .seconds(2))
         try expectEqual(entry("key").options.index, index)
         try expectEqual(entry("key").indexGot, index + 1)
@@ -91,7 +104,9 @@ struct JournalTests {
     }
 
     @Test func heldRequest_isRecorded_withoutALeader() throws {
-        let world = try TestWorld(flags: ["-server", "-bootstrap-expect=3", "-bind=127.0.0.1", "-data-dir=/x"])
+        let world = try TestWorld(flags: [
+            "-server", "-bootstrap-expect=3", "-bind=127.0.0.1", "-data-dir=/x",
+        ])
         let id = world.submit("GET", "/v1/kv/a")
         let (response, _) = try require(world.answer(to: id, within: .seconds(30)))
         let entry = try require(entries(world).last)
@@ -122,6 +137,7 @@ struct JournalTests {
         let found = entries(world, JournalMatch(RequestMatch(method: "DNS", path: "*.service.consul")))
         expectEqual(found.map(\.dnsStatus), ["NOERROR", "NXDOMAIN", "SERVFAIL"])
         expectEqual(found.map(\.why), ["", "", "SERVFAIL"])
+
         let first = try require(found.first)
         expectEqual(first.path, "consul.service.consul")
         expectEqual(first.query, "type=SRV")
@@ -131,8 +147,15 @@ struct JournalTests {
         expectGreaterThan(first.bytes, 0)
         expectEqual(first.client, "127.0.0.1")
         expectEqual(entries(world, JournalMatch(dnsStatus: "NXDOMAIN")).map(\.number), [found[1].number])
+
         try world.produce(.dnsSilence)
-        let packet = try require(DNSEncoder.encode(DNSSamples.question("web.service.consul"), compresses: false))
+        let packet = try require(
+            DNSEncoder.encode(
+                DNSSamples.question("web.service.consul"),
+                compresses: false
+            )
+        )
+
         _ = world.sendDNS(packet)
         expectEqual(entries(world).last?.why, "no answer")
     }
@@ -140,19 +163,30 @@ struct JournalTests {
     @Test func ring_keepsTheNewest() throws {
         let world = try world()
         world.world.cluster.journal.resize(to: 5)
-        for _ in 0..<12 { _ = world.send("GET", "/v1/kv/a") }
+
+        for _ in 0..<12 {
+            _ = world.send("GET", "/v1/kv/a")
+        }
+
         expectEqual(entries(world).map(\.number), [9, 10, 11, 12, 13])
         expectEqual(world.world.cluster.journal.dropped, 8)
+
         world.world.cluster.journal.resize(to: 7)
-        for _ in 0..<3 { _ = world.send("GET", "/v1/kv/a") }
+        for _ in 0..<3 {
+            _ = world.send("GET", "/v1/kv/a")
+        }
+
         expectEqual(entries(world).map(\.number), [10, 11, 12, 13, 14, 15, 16])
         expect(entries(world).allSatisfy { $0.status == 200 })
+
         world.world.cluster.journal.resize(to: 2)
         _ = world.send("GET", "/v1/kv/a")
         expectEqual(entries(world).map(\.number), [16, 17])
+
         world.world.cluster.journal.forget()
         _ = world.send("GET", "/v1/kv/a")
         expectEqual(entries(world).map(\.number), [18])
+
         world.world.cluster.journal.resize(to: 0)
         _ = world.send("GET", "/v1/kv/a")
         expect(entries(world).isEmpty)
@@ -165,7 +199,10 @@ struct JournalTests {
         world.advance(by: .seconds(10))
         _ = world.send("GET", "/v1/kv/a%2Fb")
         expectEqual(entries(world, JournalMatch(statuses: 404...404)).count, 2)
-        expectEqual(entries(world, JournalMatch(statuses: 400...499, since: start + .seconds(1))).map(\.number), [3])
+        expectEqual(
+            entries(world, JournalMatch(statuses: 400...499, since: start + .seconds(1))).map(\.number),
+            [3]
+        )
         expectEqual(entries(world, JournalMatch(until: start)).map(\.number), [1, 2])
         expectEqual(entries(world, JournalMatch(RequestMatch(path: "/v1/kv/a/b"))).map(\.number), [3])
     }
@@ -179,14 +216,23 @@ struct JournalTests {
             ("method=GTE", #"no request has the method "GTE"; did you mean GET?"#),
             ("since=2030-01-01T00:00:01Z&until=2030-01-01T00:00:00Z", "until must not be before since"),
         ]
+
         for (query, refusal) in refusals {
             let answer = world.text("GET", "/sim/v1/journal?" + query)
             expectEqual(answer.status, 400, "\(answer)")
             expect(answer.text, hasPrefix: refusal, "\(answer)")
         }
-        for query in ["path=web.service.consul", "method=dns&path=web.*", "path=*", "client=127.0.0.1", "client=::1"] {
+
+        for query in [
+            "path=web.service.consul",
+            "method=dns&path=web.*",
+            "path=*",
+            "client=127.0.0.1",
+            "client=::1",
+        ] {
             expectEqual(world.text("GET", "/sim/v1/journal?" + query).status, 200, query)
         }
+
         let verdict = verify(world, RequestMatch(agent: "nope"), .exactly(0))
         expect(!verdict.holds)
         expect(verdict.reason, contains: "there is no agent")
@@ -196,12 +242,16 @@ struct JournalTests {
 
     @Test func counts_areVerified() throws {
         let world = try world()
-        for _ in 0..<3 { _ = world.send("GET", "/v1/kv/a") }
+        for _ in 0..<3 {
+            _ = world.send("GET", "/v1/kv/a")
+        }
+
         let reads = RequestMatch(method: "GET", path: "/v1/kv/*")
         expect(verify(world, reads, .atLeast(3)).holds)
         expect(!verify(world, reads, .atLeast(4)).holds)
         expect(verify(world, reads, .atMost(3)).holds)
         expect(verify(world, reads, .exactly(3)).holds)
+
         let verdict = verify(world, reads, .atMost(1))
         expect(!verdict.holds)
         expectEqual(verdict.count, 3)
@@ -215,8 +265,10 @@ struct JournalTests {
             _ = world.send("GET", "/v1/kv/a")
             world.advance(by: .milliseconds(300))
         }
+
         let reads = RequestMatch(method: "GET")
         expect(verify(world, reads, .atMostPerSecond(4)).holds)
+
         let verdict = verify(world, reads, .atMostPerSecond(3))
         expectEqual(verdict.breaking.map(\.number), [5, 6, 7])
         expectEqual(verdict.reason, "4 requests in the busiest second, expected at most 3")
@@ -244,6 +296,7 @@ struct JournalTests {
             let (response, _) = try require(world.answer(to: id, within: .zero))
             index = try require(response.headers[.consulIndex].flatMap { UInt64($0) })
         }
+
         expect(verify(world, .all, .noIndexOlderThan(.zero)).holds)
     }
 
@@ -254,7 +307,8 @@ struct JournalTests {
         #"{"match":{"status":404,"since":"2025-11-24T16:00:00Z"},"at_most_per_second":5}"#,
         #"{"match":{"method":"DNS","path":"*.consul","status":"NXDOMAIN"},"exactly":0}"#,
         #"{"match":{"query":{"index":true}},"no_index_older_than":"10s"}"#,
-    ]) func check_roundTrips(_ text: String) throws {
+    ])
+    func check_roundTrips(_ text: String) throws {
         var json = JSONWriter()
         try JournalCheck(json: Array(text.utf8)).write(to: &json)
         expectEqual(String(decoding: json.bytes, as: UTF8.self), text)
@@ -276,10 +330,16 @@ struct JournalTests {
         (
             #"{"match":{"colour":1},"exactly":1}"#,
             "match.colour: unknown field; the fields are method, path, query, agent, client, token, status, since, until, rule"
-        ), (#"{"exactly":-1}"#, "exactly: must be a whole number from 0 to 1000000000, not -1"),
-    ]) func wrongCheck_isRefused(_ text: String, _ reason: String) {
+        ),
+        (#"{"exactly":-1}"#, "exactly: must be a whole number from 0 to 1000000000, not -1"),
+    ])
+    func wrongCheck_isRefused(_ text: String, _ reason: String) {
         #expect(throws: (any Error).self) { try JournalCheck(json: Array(text.utf8)) }
-        do { _ = try JournalCheck(json: Array(text.utf8)) } catch { expectEqual("\(error)", reason) }
+        do {
+            _ = try JournalCheck(json: Array(text.utf8))
+        } catch {
+            expectEqual("\(error)", reason)
+        }
     }
 
     @Test func summary_groupsRequests_andMeasuresPausesAfterAnswers() throws {
@@ -288,18 +348,24 @@ struct JournalTests {
             _ = world.send("GET", "/v1/kv/orders/\(number)?raw")
             world.advance(by: .seconds(pause))
         }
+
         let index = try require(world.index("/v1/kv/a"))
         for _ in 0..<2 {
             let id = world.submit("GET", "/v1/kv/a?index=\(index)&wait=16s")
             _ = world.answer(to: id, within: .seconds(20))
         }
+
         let groups = world.world.journalReader.summary(.all)
         let missing = try require(groups.first { $0.path == "/v1/kv/orders/*" })
         expectEqual(missing.status, "404")
         expectEqual(missing.count, 3)
         expectEqual(missing.client, "127.0.0.1")
-        expectEqual(missing.pauses, .init(shortest: .seconds(1), median: .seconds(2), longest: .seconds(2)))
+        expectEqual(
+            missing.pauses,
+            .init(shortest: .seconds(1), median: .seconds(2), longest: .seconds(2))
+        )
         expectEqual(missing.perMinute, 40)
+
         // The second query follows the answer at once, not after the wait.
         expectEqual(groups.first { $0.path == "/v1/kv/a" && $0.method == "GET" }?.pauses?.longest, .zero)
         let json = try world.json("/sim/v1/journal/summary?path=/v1/kv/orders/*")
@@ -307,8 +373,13 @@ struct JournalTests {
     }
 
     @Test(arguments: [
-        ("/v1/kv/orders/17", "/v1/kv/orders/*"), ("/v1/kv/a%2Fb2", "/v1/kv/a%2Fb*"), ("/v1/kv/a", "/v1/kv/a"),
+        ("/v1/kv/orders/17", "/v1/kv/orders/*"),
+        ("/v1/kv/a%2Fb2", "/v1/kv/a%2Fb*"),
+        ("/v1/kv/a", "/v1/kv/a"),
         ("/v1/session/renew/11111111-2222-3333-4444-555555555555", "/v1/session/renew/*"),
         ("web1.service.consul", "web1.service.consul"),
-    ]) func pathShape_hasNoNumbers(path: String, shape: String) { expectEqual(PathShape.of(path), shape) }
+    ])
+    func pathShape_hasNoNumbers(path: String, shape: String) {
+        expectEqual(PathShape.of(path), shape)
+    }
 }

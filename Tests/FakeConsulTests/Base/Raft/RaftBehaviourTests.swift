@@ -9,9 +9,20 @@ import Testing
 struct RaftBehaviourTests {
     private static let seeds = UInt64(0)..<40
 
-    private func settled(_ seed: UInt64, rests: Bool, servers: Int = 3, preVote: PreVote = .unknown) -> RaftSimulation {
+    private func settled(
+        _ seed: UInt64,
+        rests: Bool,
+        servers: Int = 3,
+        preVote: PreVote = .unknown
+    ) -> RaftSimulation {
         let simulation = RaftSimulation(
-            servers: servers, seed: seed, timings: .standard, rests: rests, preVotes: [preVote])
+            servers: servers,
+            seed: seed,
+            timings: .standard,
+            rests: rests,
+            preVotes: [preVote]
+        )
+
         simulation.run(for: .seconds(5))
         simulation.proposes = false
         simulation.run(for: .seconds(1))
@@ -25,7 +36,9 @@ struct RaftBehaviourTests {
     /// How long after now the condition holds, to 5 ms.
     private func wait(_ simulation: RaftSimulation, until condition: () -> Bool) -> Duration {
         let start = simulation.now
-        while !condition(), simulation.now - start < .seconds(60) { simulation.run(for: .milliseconds(5)) }
+        while !condition(), simulation.now - start < .seconds(60) {
+            simulation.run(for: .milliseconds(5))
+        }
         return simulation.now - start
     }
 
@@ -36,18 +49,21 @@ struct RaftBehaviourTests {
             let simulation = RaftSimulation(servers: 3, seed: seed, timings: .standard)
             times.append(wait(simulation) { simulation.servers.allSatisfy { $0.node?.leader != nil } })
         }
+
         times.sort()
         expectAtLeast(times[0], .seconds(1))
         expectLessThan(times[times.count / 2], .milliseconds(1_600), "\(times)")
     }
 
     /// Measured: the first survivor notices after 1.03/1.36/2.01 s, a new leader stands after 2.17/2.88/3.85 s.
-    @Test(arguments: [false, true]) func leaderLoss_takesTwoToFourSeconds(rests: Bool) {
+    @Test(arguments: [false, true])
+    func leaderLoss_takesTwoToFourSeconds(rests: Bool) {
         var noticed: [Duration] = []
         var replaced: [Duration] = []
         for seed in Self.seeds {
             let simulation = settled(seed, rests: rests)
             guard let leader = leader(of: simulation) else { continue }
+
             simulation.crash(leader)
             let survivors = simulation.servers.filter { $0.node != nil }
             let first = wait(simulation) { survivors.contains { $0.node?.leader == nil } }
@@ -56,8 +72,10 @@ struct RaftBehaviourTests {
                 survivors[0].node?.leader != nil && survivors[0].node?.leader == survivors[1].node?.leader
                     && survivors.contains { $0.node?.isLeader == true }
             }
+
             replaced.append(first + wait(simulation, until: agree))
         }
+
         noticed.sort()
         replaced.sort()
         let middle = replaced.count / 2
@@ -69,11 +87,16 @@ struct RaftBehaviourTests {
     }
 
     /// Measured: 0.51 to 0.57 s.
-    @Test(arguments: [false, true]) func quorumLoss_deposesTheLeaderAfterItsLease(rests: Bool) {
+    @Test(arguments: [false, true])
+    func quorumLoss_deposesTheLeaderAfterItsLease(rests: Bool) {
         for seed in Self.seeds {
             let simulation = settled(seed, rests: rests)
             guard let leader = leader(of: simulation) else { continue }
-            for number in 0..<3 where number != leader { simulation.crash(number) }
+
+            for number in 0..<3 where number != leader {
+                simulation.crash(number)
+            }
+
             let time = wait(simulation) { simulation.servers[leader].node?.isLeader == false }
             expectAtLeast(time, .milliseconds(300), "seed \(seed): \(time)")
             expectAtMost(time, .milliseconds(600), "seed \(seed): \(time)")
@@ -97,16 +120,24 @@ struct RaftBehaviourTests {
         simulation.change { simulation.links.cut(partition) }
         simulation.run(for: .seconds(20))
         expectGreaterThan(simulation.servers[follower].node!.term, term + 3)
+
         simulation.change { simulation.links.heal(partition) }
         expectLessThan(
-            wait(simulation) { simulation.hasConverged && simulation.servers[0].node!.term > term }, .seconds(8))
+            wait(simulation) { simulation.hasConverged && simulation.servers[0].node!.term > term },
+            .seconds(8)
+        )
     }
 
     @Test func isolatedFollower_leavesTheLeader_withPreVotes() {
         for seed in Self.seeds {
             let simulation = settled(seed, rests: true, preVote: .asks)
-            let (leader, term) = (leader(of: simulation)!, simulation.servers[0].node!.term)
-            let partition = LinkSet.isolating(MachineID((leader + 1) % 3), from: (0..<3).map { MachineID($0) })
+            let leader = leader(of: simulation)!
+            let term = simulation.servers[0].node!.term
+            let partition = LinkSet.isolating(
+                MachineID((leader + 1) % 3),
+                from: (0..<3).map { MachineID($0) }
+            )
+
             simulation.change { simulation.links.cut(partition) }
             simulation.run(for: .seconds(20))
             simulation.change { simulation.links.heal(partition) }

@@ -26,9 +26,12 @@ protocol RaftChecker: Sendable {
 /// What an entry says, to compare two by.
 private func fingerprint(_ entry: LogEntry<Int>) -> String {
     switch entry.kind {
-    case .command(let command): "\(entry.term):\(command)@\(entry.proposedAt.nanoseconds)"
-    case .noop: "\(entry.term):noop"
-    case .barrier: "\(entry.term):barrier"
+    case .command(let command):
+        "\(entry.term):\(command)@\(entry.proposedAt.nanoseconds)"
+    case .noop:
+        "\(entry.term):noop"
+    case .barrier:
+        "\(entry.term):barrier"
     case .configuration(let configuration):
         "\(entry.term):\(configuration.servers.map { $0.id.name + $0.suffrage.rawValue })"
     }
@@ -50,21 +53,28 @@ struct OneLeaderPerTerm: RaftChecker {
 /// one before.
 struct LogMatching: RaftChecker {
     static let name = "LogMatching"
+
     private struct Place: Hashable {
         let index: LogIndex
         let term: Term
     }
+
     private var seen: [Place: (fingerprint: String, previousTerm: Term)] = [:]
 
     mutating func observe(_ observation: RaftObservation) -> String? {
         guard case .appended(let server, let entry, let previousTerm) = observation else { return nil }
+
         let place = Place(index: entry.index, term: entry.term)
         let print = fingerprint(entry)
         guard let first = seen[place] else {
             seen[place] = (print, previousTerm)
             return nil
         }
-        if first == (print, previousTerm) { return nil }
+
+        if first == (print, previousTerm) {
+            return nil
+        }
+
         return "server \(server) holds \(print) after term \(previousTerm) at \(entry.index), another \(first)"
     }
 }
@@ -76,18 +86,30 @@ struct CommittedNeverLost: RaftChecker {
 
     mutating func observe(_ observation: RaftObservation) -> String? {
         switch observation {
-        case .applied(_, let entry): if entry.index > last?.index ?? 0 { last = entry }
+        case .applied(_, let entry):
+            if entry.index > last?.index ?? 0 {
+                last = entry
+            }
         case .becameLeader(let server, let term, let log):
-            guard let last, log.term(at: last.index) != last.term, log.snapshotIndex < last.index else { return nil }
+            guard let last,
+                log.term(at: last.index) != last.term,
+                log.snapshotIndex < last.index
+            else {
+                return nil
+            }
             return "leader \(server) of term \(term) lacks entry \(last.index) of term \(last.term)"
         case .ended(let states, let acknowledged):
             for (server, state) in states.enumerated() {
                 let held = Set(state)
                 let lost = acknowledged.first { !held.contains($0) }
-                if let lost { return "server \(server) lost \(lost)" }
+                if let lost {
+                    return "server \(server) lost \(lost)"
+                }
             }
-        case .appended, .restored, .started: break
+        case .appended, .restored, .started:
+            break
         }
+
         return nil
     }
 }
@@ -100,19 +122,30 @@ struct StateMachinesAgree: RaftChecker {
 
     mutating func observe(_ observation: RaftObservation) -> String? {
         switch observation {
-        case .started(let server): lastApplied[server] = 0
-        case .restored(let server, let index): lastApplied[server] = index
+        case .started(let server):
+            lastApplied[server] = 0
+        case .restored(let server, let index):
+            lastApplied[server] = index
         case .applied(let server, let entry):
             let expected = lastApplied[server, default: 0] + 1
             lastApplied[server] = entry.index
-            if entry.index != expected { return "server \(server) applied \(entry.index), not \(expected)" }
+            if entry.index != expected {
+                return "server \(server) applied \(entry.index), not \(expected)"
+            }
             let print = fingerprint(entry)
             let first = applied[entry.index, default: print]
             applied[entry.index] = first
-            if first != print { return "server \(server) applied \(print) at \(entry.index), another \(first)" }
-        case .ended(let states, _): if Set(states).count > 1 { return "states differ: \(states.map(\.count)) commands" }
-        case .appended, .becameLeader: break
+            if first != print {
+                return "server \(server) applied \(print) at \(entry.index), another \(first)"
+            }
+        case .ended(let states, _):
+            if Set(states).count > 1 {
+                return "states differ: \(states.map(\.count)) commands"
+            }
+        case .appended, .becameLeader:
+            break
         }
+
         return nil
     }
 }

@@ -19,13 +19,20 @@ struct RaftConfigurationTests {
         expectEqual(added.server(s4)?.suffrage, .nonvoter)
         try expectEqual(
             added.applying(.addVoter(s4, address: "b:1")).server(s4),
-            RaftServer(suffrage: .voter, id: s4, address: "b:1"))
-        try expectEqual(three.applying(.addVoter(NodeBench.s2, address: "b:1")).server(NodeBench.s2)?.address, "b:1")
+            RaftServer(suffrage: .voter, id: s4, address: "b:1")
+        )
+        try expectEqual(
+            three.applying(.addVoter(NodeBench.s2, address: "b:1")).server(NodeBench.s2)?.address,
+            "b:1"
+        )
     }
 
     @Test func addNonvoter_leavesAVote() throws {
         let moved = try three.applying(.addNonvoter(NodeBench.s2, address: "b:1"))
-        expectEqual(moved.server(NodeBench.s2), RaftServer(suffrage: .voter, id: NodeBench.s2, address: "b:1"))
+        expectEqual(
+            moved.server(NodeBench.s2),
+            RaftServer(suffrage: .voter, id: NodeBench.s2, address: "b:1")
+        )
     }
 
     @Test func demoteAndRemove_ignoreStrangers() throws {

@@ -10,8 +10,15 @@ struct RaftLogTests {
         var log = RaftLog<String>()
         for (offset, term) in terms.enumerated() {
             log.append(
-                LogEntry(index: LogIndex(offset + 1), term: term, proposedAt: Instant(nanoseconds: 0), kind: .noop))
+                LogEntry(
+                    index: LogIndex(offset + 1),
+                    term: term,
+                    proposedAt: Instant(nanoseconds: 0),
+                    kind: .noop
+                )
+            )
         }
+
         return log
     }
 
@@ -35,6 +42,7 @@ struct RaftLogTests {
             let time = Instant(nanoseconds: 0) + .seconds(second)
             log.append(LogEntry(index: LogIndex(index + 1), term: 1, proposedAt: time, kind: .noop))
         }
+
         let indexes = [0, 1, 2, 4, 5, 9].map { log.lastIndex(by: Instant(nanoseconds: 0) + .seconds($0)) }
         expectEqual(indexes, [0, 1, 3, 3, 4, 4])
     }
@@ -55,6 +63,7 @@ struct RaftLogTests {
         expectEqual(log.term(at: 3), 2)
         expectNil(log.term(at: 2))
         expectEqual(log[4...4].count, 1)
+
         log.compact(to: mark(4, term: 2), trailing: 0)
         expectEqual(log.lastIndex, 4)
         expectEqual(log.lastTerm, 2)

@@ -13,11 +13,14 @@ struct RaftMembershipTests {
         var membership = RaftMembership()
         membership.appended(three, at: 1)
         expect(!membership.isStable)
+
         membership.committed(upTo: 1)
         expect(membership.isStable)
+
         membership.appended(two, at: 5)
         membership.committed(upTo: 4)
         expectEqual(membership.committed, three)
+
         membership.committed(upTo: 7)
         expectEqual(membership.committed, two)
     }
@@ -29,6 +32,7 @@ struct RaftMembershipTests {
         membership.appended(two, at: 5)
         membership.truncated(from: 6)
         expectEqual(membership.latest, two)
+
         membership.truncated(from: 5)
         expectEqual(membership.latest, three)
         expectEqual(membership.latestIndex, 1)

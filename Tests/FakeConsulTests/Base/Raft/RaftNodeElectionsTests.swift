@@ -7,10 +7,20 @@ import Testing
 
 struct RaftNodeElectionsTests {
     private func ask(
-        _ bench: inout NodeBench, term: Term, lastIndex: LogIndex = 1, lastTerm: Term = 1, isTransfer: Bool = false,
+        _ bench: inout NodeBench,
+        term: Term,
+        lastIndex: LogIndex = 1,
+        lastTerm: Term = 1,
+        isTransfer: Bool = false,
         from candidate: ServerID = NodeBench.s3
     ) -> VoteReply? {
-        let request = VoteRequest(term: term, lastIndex: lastIndex, lastTerm: lastTerm, isTransfer: isTransfer)
+        let request = VoteRequest(
+            term: term,
+            lastIndex: lastIndex,
+            lastTerm: lastTerm,
+            isTransfer: isTransfer
+        )
+
         bench.receive(.requestVote(request), from: candidate)
         return bench.voteReply
     }
@@ -21,9 +31,15 @@ struct RaftNodeElectionsTests {
         expectEqual(
             bench.summary,
             [
-                "set heartbeatTimeout", "cancel heartbeatTimeout", "persist term 2 vote s1", "became candidate 2",
-                "set electionTimeout", "send requestVote s2", "send requestVote s3",
-            ])
+                "set heartbeatTimeout",
+                "cancel heartbeatTimeout",
+                "persist term 2 vote s1",
+                "became candidate 2",
+                "set electionTimeout",
+                "send requestVote s2",
+                "send requestVote s3",
+            ]
+        )
     }
 
     @Test func follower_waitsForTheNextFiring_whenItHeardFromItsLeader() {
@@ -33,6 +49,7 @@ struct RaftNodeElectionsTests {
         bench.fire(.heartbeatTimeout)
         expectEqual(bench.summary, ["set heartbeatTimeout"])
         expectEqual(bench.node.leader, NodeBench.s2)
+
         bench.fire(.heartbeatTimeout)
         expectEqual(bench.summary(of: "leader"), ["leader -"])
         expectEqual(bench.node.role, .candidate)
@@ -50,13 +67,27 @@ struct RaftNodeElectionsTests {
         var bench = NodeBench.follower(of: 3)
         bench.append(["x"])
         let change = LogEntry<String>(
-            index: 3, term: 2, proposedAt: bench.now,
-            kind: .configuration(try! NodeBench.configuration(3).applying(.demoteVoter(NodeBench.s1))))
+            index: 3,
+            term: 2,
+            proposedAt: bench.now,
+            kind: .configuration(try! NodeBench.configuration(3).applying(.demoteVoter(NodeBench.s1)))
+        )
+
         bench.receive(
             .appendEntries(
                 AppendEntries(
-                    term: 2, sequence: 2, isHeartbeat: false, previousIndex: 2, previousTerm: 2, entries: [change],
-                    commitIndex: 3)), from: NodeBench.s2)
+                    term: 2,
+                    sequence: 2,
+                    isHeartbeat: false,
+                    previousIndex: 2,
+                    previousTerm: 2,
+                    entries: [change],
+                    commitIndex: 3
+                )
+            ),
+            from: NodeBench.s2
+        )
+
         bench.fire(.heartbeatTimeout)
         bench.fire(.heartbeatTimeout)
         bench.fire(.heartbeatTimeout)
@@ -80,6 +111,7 @@ struct RaftNodeElectionsTests {
         bench.receive(.voteReply(VoteReply(term: 2, isGranted: false)), from: NodeBench.s3)
         bench.receive(.voteReply(VoteReply(term: 1, isGranted: true)), from: ServerID("s4"))
         expectEqual(bench.node.role, .candidate)
+
         bench.receive(granted, from: ServerID("s5"))
         expectEqual(bench.node.role, .leader)
         expectEqual(bench.summary(of: "became"), ["became leader 2"])
@@ -101,7 +133,10 @@ struct RaftNodeElectionsTests {
         bench.receive(.voteReply(VoteReply(term: 9, isGranted: false)), from: NodeBench.s2)
         expectEqual(
             bench.summary,
-            ["persist term 9 vote -", "cancel electionTimeout", "became follower 9", "set heartbeatTimeout"])
+            [
+                "persist term 9 vote -", "cancel electionTimeout", "became follower 9", "set heartbeatTimeout",
+            ]
+        )
     }
 
     @Test func candidate_follows_whenAnotherLeadsInItsTerm() {
@@ -116,7 +151,10 @@ struct RaftNodeElectionsTests {
     @Test func vote_isGrantedOnceATerm() {
         var bench = NodeBench.follower()
         expectEqual(ask(&bench, term: 2), VoteReply(term: 2, isGranted: true))
-        expectEqual(bench.summary, ["persist term 2 vote -", "persist term 2 vote s3", "send voteReply s3"])
+        expectEqual(
+            bench.summary,
+            ["persist term 2 vote -", "persist term 2 vote s3", "send voteReply s3"]
+        )
         expectEqual(bench.node.lastContact, bench.now)
         expectEqual(ask(&bench, term: 2)?.isGranted, true)
         expectEqual(ask(&bench, term: 2, from: NodeBench.s2)?.isGranted, false)
@@ -156,7 +194,10 @@ struct RaftNodeElectionsTests {
         bench.fire(.heartbeatTimeout)
         bench.receive(.voteReply(VoteReply(term: 10, isGranted: false)), from: NodeBench.s2)
         expectEqual(ask(&bench, term: 11, lastIndex: 9, lastTerm: 1)?.isGranted, false)
-        expectEqual(ask(&bench, term: 12, lastIndex: 2, lastTerm: 2), VoteReply(term: 12, isGranted: false))
+        expectEqual(
+            ask(&bench, term: 12, lastIndex: 2, lastTerm: 2),
+            VoteReply(term: 12, isGranted: false)
+        )
         expectEqual(ask(&bench, term: 13, lastIndex: 3, lastTerm: 2)?.isGranted, true)
         expectEqual(ask(&bench, term: 14, lastIndex: 1, lastTerm: 3)?.isGranted, true)
     }
@@ -169,20 +210,36 @@ struct RaftNodeElectionsTests {
         return bench
     }
 
-    private let preVote = VoteRequest(term: 9, lastIndex: 1, lastTerm: 1, isTransfer: false, isPreVote: true)
+    private let preVote = VoteRequest(
+        term: 9,
+        lastIndex: 1,
+        lastTerm: 1,
+        isTransfer: false,
+        isPreVote: true
+    )
 
     @Test func preVote_comesFirst_andStartsTheElectionIfItIsWon() {
         var bench = preVoter()
         bench.fire(.heartbeatTimeout)
         expectEqual(
             bench.summary.suffix(4),
-            ["became candidate 2", "set electionTimeout", "send preVote s2", "send preVote s3"])
+            ["became candidate 2", "set electionTimeout", "send preVote s2", "send preVote s3"]
+        )
         expectEqual(bench.node.term, 1)
-        bench.receive(.voteReply(VoteReply(term: 2, isGranted: true, isPreVote: true)), from: NodeBench.s2)
+
+        bench.receive(
+            .voteReply(VoteReply(term: 2, isGranted: true, isPreVote: true)),
+            from: NodeBench.s2
+        )
         expectEqual(bench.summary.first, "persist term 2 vote s1")
+
         // A late answer to the question is no vote.
-        bench.receive(.voteReply(VoteReply(term: 2, isGranted: true, isPreVote: true)), from: NodeBench.s3)
+        bench.receive(
+            .voteReply(VoteReply(term: 2, isGranted: true, isPreVote: true)),
+            from: NodeBench.s3
+        )
         expectEqual(bench.node.role, .candidate)
+
         bench.receive(.voteReply(VoteReply(term: 2, isGranted: true)), from: NodeBench.s3)
         expectEqual(bench.node.role, .leader)
     }
@@ -190,7 +247,11 @@ struct RaftNodeElectionsTests {
     @Test func preVote_isRepeatedInTheSameTerm_andEndsWithALeader() {
         var bench = preVoter()
         bench.fire(.heartbeatTimeout)
-        for _ in 0..<5 { bench.fire(.electionTimeout) }
+
+        for _ in 0..<5 {
+            bench.fire(.electionTimeout)
+        }
+
         expectEqual(bench.node.term, 1)
         bench.heartbeat(term: 1)
         expectEqual(bench.node.role, .follower)
@@ -202,9 +263,11 @@ struct RaftNodeElectionsTests {
         expectEqual(bench.voteReply, VoteReply(term: 9, isGranted: true, isPreVote: true))
         expectEqual(bench.node.term, 1)
         expectNil(bench.node.votedFor)
+
         bench.heartbeat()
         bench.receive(.requestVote(preVote), from: NodeBench.s3)
         expectEqual(bench.voteReply?.isGranted, false)
+
         // An older release does not understand the question, and closes the connection.
         bench.node.preVote = .unknown
         bench.receive(.requestVote(preVote), from: NodeBench.s3)

@@ -9,11 +9,22 @@ struct RaftNodeFollowingTests {
     @Test func entries_areWrittenThenAcknowledged() {
         var bench = NodeBench.follower()
         bench.append(["a", "b"])
-        expectEqual(bench.summary, ["persist term 2 vote -", "leader s2", "persist 2...3", "send reply s2"])
+        expectEqual(
+            bench.summary,
+            ["persist term 2 vote -", "leader s2", "persist 2...3", "send reply s2"]
+        )
         expectEqual(
             bench.appendReply,
             AppendReply(
-                term: 2, sequence: 1, isHeartbeat: false, isAccepted: true, index: 3, lastIndex: 3, commitIndex: 0))
+                term: 2,
+                sequence: 1,
+                isHeartbeat: false,
+                isAccepted: true,
+                index: 3,
+                lastIndex: 3,
+                commitIndex: 0
+            )
+        )
         expectEqual(bench.node.lastContact, bench.now)
     }
 
@@ -61,6 +72,7 @@ struct RaftNodeFollowingTests {
         expectEqual(bench.appendReply?.lastIndex, 1)
         expectEqual(bench.node.leader, NodeBench.s2)
         expectNil(bench.node.lastContact)
+
         bench.append(["x"], after: 1, of: 2)
         expectEqual(bench.appendReply?.isAccepted, false)
     }
@@ -85,13 +97,29 @@ struct RaftNodeFollowingTests {
     @Test func configuration_countsAtOnce_andGoesWithItsEntry() {
         var bench = NodeBench.follower()
         let smaller = try! NodeBench.configuration(3).applying(.remove(NodeBench.s3))
-        let entry = LogEntry<String>(index: 2, term: 2, proposedAt: bench.now, kind: .configuration(smaller))
+        let entry = LogEntry<String>(
+            index: 2,
+            term: 2,
+            proposedAt: bench.now,
+            kind: .configuration(smaller)
+        )
+
         bench.receive(
             .appendEntries(
                 AppendEntries(
-                    term: 2, sequence: 1, isHeartbeat: false, previousIndex: 1, previousTerm: 1, entries: [entry],
-                    commitIndex: 0)), from: NodeBench.s2)
+                    term: 2,
+                    sequence: 1,
+                    isHeartbeat: false,
+                    previousIndex: 1,
+                    previousTerm: 1,
+                    entries: [entry],
+                    commitIndex: 0
+                )
+            ),
+            from: NodeBench.s2
+        )
         expectEqual(bench.node.membership.latest, smaller)
+
         bench.append(["x"], term: 3, after: 1, from: NodeBench.s3)
         expectEqual(bench.node.membership.latest, NodeBench.configuration(3))
     }

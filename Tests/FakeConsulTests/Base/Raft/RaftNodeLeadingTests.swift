@@ -14,7 +14,8 @@ struct RaftNodeLeadingTests {
                 "cancel electionTimeout", "became leader 2", "leader s1", "set heartbeat s2", "set heartbeat s3",
                 "persist 2...2", "send entries s2", "set replication s2", "send entries s3", "set replication s3",
                 "set leaderLease",
-            ])
+            ]
+        )
         expectEqual(bench.node.commitIndex, 0)
     }
 
@@ -34,8 +35,10 @@ struct RaftNodeLeadingTests {
         bench.fire(.heartbeatTimeout)
         bench.receive(.voteReply(VoteReply(term: 3, isGranted: true)), from: NodeBench.s2)
         expect(bench.node.isLeader)
+
         bench.acknowledge(from: NodeBench.s2, upTo: 2)
         expectEqual(bench.node.commitIndex, 0)
+
         bench.acknowledge(from: NodeBench.s2, upTo: 3)
         expectEqual(bench.node.commitIndex, 3)
     }
@@ -49,6 +52,7 @@ struct RaftNodeLeadingTests {
         bench.fire(.leaderLease)
         expectEqual(bench.now - before, .milliseconds(500))
         expect(bench.node.isLeader)
+
         // Again when they will have been silent for a lease.
         expectEqual(bench.node.deadlines[.leaderLease], before + .milliseconds(900))
     }
@@ -58,12 +62,14 @@ struct RaftNodeLeadingTests {
         bench.give { node in _ = try? node.propose("x") }
         bench.fire(.leaderLease)
         expect(bench.node.isLeader)
+
         bench.fire(.leaderLease)
         expectEqual(bench.node.role, .follower)
         expectEqual(bench.summary(of: "fail"), ["fail 3...3: leadership lost while committing log"])
         expectEqual(bench.summary(of: "leader"), ["leader -"])
         expectEqual(bench.summary(of: "became"), ["became follower 2"])
         expectEqual(bench.node.term, 2)
+
         // A lone former leader counts its last contact from here.
         expectEqual(bench.node.silence(at: bench.now + .seconds(3)), .seconds(3))
     }
@@ -83,7 +89,8 @@ struct RaftNodeLeadingTests {
             [
                 "cancel leaderLease", "cancel heartbeat s2", "cancel heartbeat s3", "cancel replication s2",
                 "cancel replication s3",
-            ])
+            ]
+        )
         expectEqual(bench.summary(of: "set"), ["set heartbeatTimeout"])
     }
 }

@@ -10,7 +10,14 @@ struct RaftNodeMembershipTests {
 
     private func change(_ bench: inout NodeBench, _ change: MembershipChange) -> RaftError? {
         var refusal: RaftError?
-        bench.give { node in do throws(RaftError) { try node.changeMembership(change) } catch { refusal = error } }
+        bench.give { node in
+            do throws(RaftError) {
+                try node.changeMembership(change)
+            } catch {
+                refusal = error
+            }
+        }
+
         return refusal
     }
 
@@ -19,8 +26,10 @@ struct RaftNodeMembershipTests {
         expectNil(change(&bench, .addVoter(s4, address: "10.0.0.4:8300")))
         expectEqual(bench.summary(of: "send"), ["send entries s2", "send entries s3", "send entries s4"])
         expectEqual(bench.node.membership.latest.quorum, 3)
+
         bench.acknowledge(from: NodeBench.s2)
         expectEqual(bench.node.commitIndex, 2)
+
         bench.acknowledge(from: NodeBench.s3)
         expectEqual(bench.node.commitIndex, 3)
         expect(bench.node.canChangeMembership)
@@ -62,6 +71,7 @@ struct RaftNodeMembershipTests {
         _ = change(&bench, .remove(NodeBench.s1))
         bench.acknowledge(from: NodeBench.s2)
         expect(bench.node.isLeader)
+
         bench.acknowledge(from: NodeBench.s3)
         expectEqual(bench.summary(of: "apply"), ["apply 3...3"])
         expectEqual(bench.node.role, .follower)
@@ -72,10 +82,12 @@ struct RaftNodeMembershipTests {
         expectNil(change(&bench, .addVoter(NodeBench.s2, address: "10.0.0.2:8300")))
         expectEqual(bench.node.commitIndex, 2)
         expectEqual(bench.summary(of: "set leaderLease").count, 1)
+
         bench.acknowledge(from: NodeBench.s2)
         expectEqual(bench.node.commitIndex, 3)
         expectNil(change(&bench, .remove(NodeBench.s2)))
         expectEqual(bench.node.commitIndex, 4)
+
         bench.give { node in _ = try? node.propose("x") }
         expectEqual(bench.summary, ["persist 5...5", "apply 5...5"])
     }

@@ -48,11 +48,14 @@ struct RaftNodeProposalsTests {
         let before = bench.node.sequence
         bench.give { node in _ = try? node.verifyLeader() }
         expectEqual(bench.summary(of: "send").count, 4)
+
         bench.acknowledgeHeartbeat(from: NodeBench.s2, sequence: before)
         bench.acknowledgeHeartbeat(from: NodeBench.s3, sequence: before)
         expect(bench.summary.isEmpty)
+
         bench.acknowledgeHeartbeat(from: NodeBench.s2, sequence: before + 1)
         expect(bench.summary.isEmpty)
+
         bench.acknowledgeHeartbeat(from: NodeBench.s3, sequence: before + 2)
         expectEqual(bench.summary, ["verified 1"])
     }
@@ -69,6 +72,9 @@ struct RaftNodeProposalsTests {
         bench.give { node in _ = try? node.verifyLeader() }
         bench.fire(.leaderLease)
         bench.fire(.leaderLease)
-        expectEqual(bench.summary(of: "not verified"), ["not verified 1: leadership lost while committing log"])
+        expectEqual(
+            bench.summary(of: "not verified"),
+            ["not verified 1: leadership lost while committing log"]
+        )
     }
 }

@@ -12,8 +12,15 @@ struct RaftNodeReplicationTests {
 
     private func reject(_ bench: inout NodeBench, at index: LogIndex, last: LogIndex) {
         let reply = AppendReply(
-            term: bench.node.term, sequence: 1, isHeartbeat: false, isAccepted: false, index: index, lastIndex: last,
-            commitIndex: 0)
+            term: bench.node.term,
+            sequence: 1,
+            isHeartbeat: false,
+            isAccepted: false,
+            index: index,
+            lastIndex: last,
+            commitIndex: 0
+        )
+
         bench.receive(.appendReply(reply), from: NodeBench.s2)
     }
 
@@ -31,6 +38,7 @@ struct RaftNodeReplicationTests {
         var bench = NodeBench.leader(timings: timings)
         propose(&bench, "a", "b", "c", "d", "e")
         expectEqual(bench.appends.map(\.entries.count), [2, 2])
+
         bench.acknowledge(from: NodeBench.s2, upTo: 4)
         expectEqual(bench.appends.first?.previousIndex, 4)
     }
@@ -50,10 +58,12 @@ struct RaftNodeReplicationTests {
         bench.acknowledge(from: NodeBench.s2)
         expectEqual(bench.node.commitIndex, 2)
         expect(bench.appends.isEmpty)
+
         bench.fire(.replication(to: NodeBench.s2))
         expectAtLeast(bench.now - sent, .milliseconds(50))
         expectLessThan(bench.now - sent, .milliseconds(100))
         expectEqual(bench.appends.map(\.commitIndex), [2])
+
         bench.acknowledge(from: NodeBench.s2)
         bench.fire(.replication(to: NodeBench.s2))
         expect(bench.appends.isEmpty)
@@ -68,6 +78,7 @@ struct RaftNodeReplicationTests {
             expectEqual(bench.summary, ["send heartbeat s2", "set heartbeat s2"])
             expectLessThan(bench.now - before, .milliseconds(200))
         }
+
         expectAtLeast(bench.node.deadlines[.heartbeat(to: NodeBench.s2)]! - bench.now, .milliseconds(100))
     }
 
@@ -76,8 +87,11 @@ struct RaftNodeReplicationTests {
         for _ in 0..<20 {
             bench.fire(.heartbeat(to: NodeBench.s2))
             guard let heartbeat = bench.appends.first else { continue }
-            bench.give { node in node.sendFailed(.appendEntries(heartbeat), to: NodeBench.s2, reason: "") }
+            bench.give { node in
+                node.sendFailed(.appendEntries(heartbeat), to: NodeBench.s2, reason: "")
+            }
         }
+
         let wait = bench.node.deadlines[.heartbeat(to: NodeBench.s2)]! - bench.now
         expectAtLeast(wait, .milliseconds(600))
         expectLessThan(wait, .milliseconds(700))
@@ -90,6 +104,7 @@ struct RaftNodeReplicationTests {
         bench.give { node in node.sendFailed(.appendEntries(request), to: NodeBench.s2, reason: "") }
         propose(&bench, "b")
         expectEqual(bench.summary(of: "send"), ["send entries s3"])
+
         bench.fire(.replication(to: NodeBench.s2))
         expectEqual(bench.appends.map(\.entries.count), [2])
     }
@@ -97,7 +112,11 @@ struct RaftNodeReplicationTests {
     @Test func silentFollower_isServedAtOnce_whenItAnswersAgain() {
         var bench = NodeBench.leader()
         propose(&bench, "a")
-        for _ in 0..<5 { bench.fire(.replication(to: NodeBench.s2)) }
+
+        for _ in 0..<5 {
+            bench.fire(.replication(to: NodeBench.s2))
+        }
+
         bench.acknowledgeHeartbeat(from: NodeBench.s2)
         expectEqual(bench.summary(of: "send"), ["send entries s2"])
     }
@@ -105,7 +124,15 @@ struct RaftNodeReplicationTests {
     @Test func restartedFollower_learnsAgainWhatIsCommitted() {
         var bench = NodeBench.leader()
         let reply = AppendReply(
-            term: 2, sequence: 99, isHeartbeat: true, isAccepted: true, index: 0, lastIndex: 2, commitIndex: 0)
+            term: 2,
+            sequence: 99,
+            isHeartbeat: true,
+            isAccepted: true,
+            index: 0,
+            lastIndex: 2,
+            commitIndex: 0
+        )
+
         bench.receive(.appendReply(reply), from: NodeBench.s2)
         bench.fire(.replication(to: NodeBench.s2))
         expectEqual(bench.appends.map(\.commitIndex), [2])
@@ -115,7 +142,15 @@ struct RaftNodeReplicationTests {
         var bench = NodeBench.leader()
         propose(&bench, "a")
         let reply = AppendReply(
-            term: 1, sequence: 99, isHeartbeat: false, isAccepted: true, index: 3, lastIndex: 3, commitIndex: 0)
+            term: 1,
+            sequence: 99,
+            isHeartbeat: false,
+            isAccepted: true,
+            index: 3,
+            lastIndex: 3,
+            commitIndex: 0
+        )
+
         bench.receive(.appendReply(reply), from: NodeBench.s2)
         expectEqual(bench.node.commitIndex, 2)
     }

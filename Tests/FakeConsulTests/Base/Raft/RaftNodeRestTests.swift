@@ -7,7 +7,11 @@ import Testing
 
 struct RaftNodeRestTests {
     private func rest(_ bench: inout NodeBench, with others: ServerID...) {
-        bench.give { node in for other in others { node.rest(with: other) } }
+        bench.give { node in
+            for other in others {
+                node.rest(with: other)
+            }
+        }
     }
 
     private func restingFollower() -> NodeBench {
@@ -21,6 +25,7 @@ struct RaftNodeRestTests {
         var bench = NodeBench.leader()
         rest(&bench, with: NodeBench.s2, NodeBench.s3)
         expectEqual(bench.summary, ["cancel heartbeat s2", "cancel leaderLease", "cancel heartbeat s3"])
+
         bench.fire(.replication(to: NodeBench.s2))
         bench.fire(.replication(to: NodeBench.s3))
         expect(bench.summary.isEmpty)
@@ -48,11 +53,17 @@ struct RaftNodeRestTests {
         var bench = NodeBench.leader()
         rest(&bench, with: NodeBench.s2, NodeBench.s3)
         bench.advance(by: .seconds(86_400))
-        for other in [NodeBench.s2, NodeBench.s3] { bench.give { node in node.wake(with: other) } }
+
+        for other in [NodeBench.s2, NodeBench.s3] {
+            bench.give { node in node.wake(with: other) }
+        }
+
         let wait = bench.node.deadlines[.leaderLease]! - bench.now
         expectEqual(wait, .milliseconds(500))
+
         bench.fire(.leaderLease)
         expect(bench.node.isLeader)
+
         bench.fire(.leaderLease)
         expect(!bench.node.isLeader)
     }
@@ -81,7 +92,11 @@ struct RaftNodeRestTests {
             bench.advance(by: .seconds(1_000))
             let died = bench.now
             bench.give { node in node.wake(with: NodeBench.s2) }
-            while bench.node.role == .follower { bench.fire(.heartbeatTimeout) }
+
+            while bench.node.role == .follower {
+                bench.fire(.heartbeatTimeout)
+            }
+
             expectGreaterThan(bench.now - died, .milliseconds(900))
             expectLessThan(bench.now - died, .seconds(3))
         }
@@ -111,11 +126,17 @@ struct RaftNodeRestTests {
     @Test func canRest_onlyWhenNothingIsUnderWay() {
         var leader = NodeBench.leader()
         var follower = RaftNode<String>(
-            id: NodeBench.s2, durable: leader.node.durable, timings: .standard, random: SeededRandom(seed: 2))
+            id: NodeBench.s2,
+            durable: leader.node.durable,
+            timings: .standard,
+            random: SeededRandom(seed: 2)
+        )
         expect(!leader.node.canRest(with: follower))
+
         follower.leader = NodeBench.s1
         follower.commitIndex = 2
         expect(leader.node.canRest(with: follower))
+
         leader.give { node in _ = try? node.propose("x") }
         expect(!leader.node.canRest(with: follower))
     }

@@ -12,13 +12,20 @@ struct RaftNodeSnapshotsTests {
         var bench = NodeBench.leader(of: voters, timings: timings)
         for number in 0..<commands {
             bench.give { node in _ = try? node.propose("\(number)") }
-            if voters > 1 { bench.acknowledge(from: NodeBench.s2) }
+            if voters > 1 {
+                bench.acknowledge(from: NodeBench.s2)
+            }
         }
+
         return bench
     }
 
     private let mark = SnapshotMark(
-        index: 10, term: 2, configuration: NodeBench.configuration(3), configurationIndex: 1)
+        index: 10,
+        term: 2,
+        configuration: NodeBench.configuration(3),
+        configurationIndex: 1
+    )
 
     @Test func compact_dropsWhatTheSnapshotCovers() {
         var bench = bench(of: 1, commands: 5)
@@ -46,23 +53,41 @@ struct RaftNodeSnapshotsTests {
         var bench = bench(of: 3, commands: 5)
         bench.give { node in _ = try? node.compact(upTo: 7) }
         let reply = AppendReply(
-            term: 2, sequence: 1, isHeartbeat: false, isAccepted: false, index: 7, lastIndex: 2, commitIndex: 2)
+            term: 2,
+            sequence: 1,
+            isHeartbeat: false,
+            isAccepted: false,
+            index: 7,
+            lastIndex: 2,
+            commitIndex: 2
+        )
+
         bench.receive(.appendReply(reply), from: NodeBench.s3)
         expectEqual(bench.summary(of: "send"), ["send snapshot s3"])
+
         bench.receive(
-            .snapshotReply(SnapshotReply(term: 2, sequence: 50, isInstalled: true, index: 7)), from: NodeBench.s3)
+            .snapshotReply(SnapshotReply(term: 2, sequence: 50, isInstalled: true, index: 7)),
+            from: NodeBench.s3
+        )
         expectEqual(bench.node.followers[1].match, 7)
         expectEqual(bench.node.followers[1].next, 8)
     }
 
     @Test func follower_installsASnapshot() {
         var bench = NodeBench.follower()
-        bench.receive(.installSnapshot(InstallSnapshot(term: 2, sequence: 1, mark: mark)), from: NodeBench.s2)
+        bench.receive(
+            .installSnapshot(InstallSnapshot(term: 2, sequence: 1, mark: mark)),
+            from: NodeBench.s2
+        )
         expectEqual(
             bench.summary,
-            ["persist term 2 vote -", "leader s2", "persist snapshot 10", "restore 10", "send snapshotReply s2"])
+            [
+                "persist term 2 vote -", "leader s2", "persist snapshot 10", "restore 10", "send snapshotReply s2",
+            ]
+        )
         expectEqual(bench.node.commitIndex, 10)
         expectEqual(bench.node.log.lastIndex, 10)
+
         bench.append(["x"], after: 10, of: 2, committed: 11)
         expectEqual(bench.summary(of: "apply"), ["apply 11...11"])
     }
@@ -70,7 +95,10 @@ struct RaftNodeSnapshotsTests {
     @Test func follower_ignoresASnapshotOfWhatItHas() {
         var bench = NodeBench.follower()
         bench.append((0..<10).map(String.init), committed: 11)
-        bench.receive(.installSnapshot(InstallSnapshot(term: 2, sequence: 1, mark: mark)), from: NodeBench.s2)
+        bench.receive(
+            .installSnapshot(InstallSnapshot(term: 2, sequence: 1, mark: mark)),
+            from: NodeBench.s2
+        )
         expectEqual(bench.summary, ["send snapshotReply s2"])
         expectEqual(bench.node.commitIndex, 11)
     }
@@ -78,7 +106,10 @@ struct RaftNodeSnapshotsTests {
     @Test func follower_keepsEntriesAfterTheSnapshot_whenTheyAgree() {
         var bench = NodeBench.follower()
         bench.append((0..<11).map(String.init))
-        bench.receive(.installSnapshot(InstallSnapshot(term: 2, sequence: 1, mark: mark)), from: NodeBench.s2)
+        bench.receive(
+            .installSnapshot(InstallSnapshot(term: 2, sequence: 1, mark: mark)),
+            from: NodeBench.s2
+        )
         expectEqual(bench.node.log.firstIndex, 11)
         expectEqual(bench.node.log.lastIndex, 12)
     }
@@ -87,9 +118,15 @@ struct RaftNodeSnapshotsTests {
         var bench = bench(of: 1, commands: 5)
         bench.give { node in _ = try? node.compact(upTo: 6) }
         bench.node = RaftNode(
-            id: NodeBench.s1, durable: bench.node.durable, timings: .standard, random: SeededRandom(seed: 1))
+            id: NodeBench.s1,
+            durable: bench.node.durable,
+            timings: .standard,
+            random: SeededRandom(seed: 1)
+        )
+
         bench.give { node in node.start() }
         expectEqual(bench.summary, ["restore 6", "set heartbeatTimeout"])
+
         bench.fire(.heartbeatTimeout)
         expectEqual(bench.summary(of: "apply"), ["apply 7...8"])
     }
@@ -100,9 +137,19 @@ struct RaftNodeSnapshotsTests {
         bench.give { node in expectEqual(try? node.restoreUserSnapshot(takenAt: 50), 52) }
         expectEqual(
             bench.summary.prefix(3),
-            ["fail 3...3: snapshot restored while committing log", "persist snapshot 51", "restore 51"])
+            ["fail 3...3: snapshot restored while committing log", "persist snapshot 51", "restore 51"]
+        )
+
         let reply = AppendReply(
-            term: 2, sequence: 90, isHeartbeat: false, isAccepted: false, index: 51, lastIndex: 3, commitIndex: 2)
+            term: 2,
+            sequence: 90,
+            isHeartbeat: false,
+            isAccepted: false,
+            index: 51,
+            lastIndex: 3,
+            commitIndex: 2
+        )
+
         bench.receive(.appendReply(reply), from: NodeBench.s2)
         bench.fire(.replication(to: NodeBench.s3))
         expectEqual(bench.summary(of: "send"), ["send snapshot s3"])

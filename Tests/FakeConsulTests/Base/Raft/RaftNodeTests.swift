@@ -22,7 +22,9 @@ struct RaftNodeTests {
 
     @Test func bootstrap_isRefused_withoutAVote() {
         var bench = NodeBench()
-        #expect(throws: RaftError("node is not a voter")) { try bench.node.bootstrap(RaftConfiguration()) }
+        #expect(throws: RaftError("node is not a voter")) {
+            try bench.node.bootstrap(RaftConfiguration())
+        }
     }
 
     /// The shape that every Consul has after its start: configuration at 1, the first leader's noop at 2, in term 2.
@@ -32,9 +34,16 @@ struct RaftNodeTests {
         expectEqual(
             bench.summary,
             [
-                "set heartbeatTimeout", "cancel heartbeatTimeout", "persist term 2 vote s1", "became candidate 2",
-                "became leader 2", "leader s1", "persist 2...2", "apply 1...2",
-            ])
+                "set heartbeatTimeout",
+                "cancel heartbeatTimeout",
+                "persist term 2 vote s1",
+                "became candidate 2",
+                "became leader 2",
+                "leader s1",
+                "persist 2...2",
+                "apply 1...2",
+            ]
+        )
         expectAtLeast(bench.now, Instant(nanoseconds: 0) + .seconds(1))
         expectLessThan(bench.now, Instant(nanoseconds: 0) + .seconds(2))
     }
@@ -43,7 +52,11 @@ struct RaftNodeTests {
         var bench = NodeBench.leader()
         bench.give { node in _ = try? node.propose("x") }
         let restarted = RaftNode(
-            id: NodeBench.s1, durable: bench.node.durable, timings: .standard, random: SeededRandom(seed: 2))
+            id: NodeBench.s1,
+            durable: bench.node.durable,
+            timings: .standard,
+            random: SeededRandom(seed: 2)
+        )
         expectEqual(restarted.term, 2)
         expectEqual(restarted.votedFor, NodeBench.s1)
         expectEqual(restarted.log.lastIndex, 3)

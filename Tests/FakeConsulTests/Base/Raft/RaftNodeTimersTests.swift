@@ -19,7 +19,10 @@ struct RaftNodeTimersTests {
     @Test func residual_hasTheMeanOfAnIntervalUnderWay() {
         var node = NodeBench().node
         var sum = Duration.zero
-        for _ in 0..<4_000 { sum += node.residual(of: .seconds(1)) }
+        for _ in 0..<4_000 {
+            sum += node.residual(of: .seconds(1))
+        }
+
         let mean = sum / 4_000
         expectGreaterThan(mean, .milliseconds(740))
         expectLessThan(mean, .milliseconds(815))
@@ -29,9 +32,15 @@ struct RaftNodeTimersTests {
         expectEqual(
             [0, 1, 2, 3, 4, 12, 99].map { RaftTimings.backoff(after: $0) },
             [
-                .zero, .milliseconds(10), .milliseconds(10), .milliseconds(20), .milliseconds(40),
-                .milliseconds(10_240), .milliseconds(10_240),
-            ])
+                .zero,
+                .milliseconds(10),
+                .milliseconds(10),
+                .milliseconds(20),
+                .milliseconds(40),
+                .milliseconds(10_240),
+                .milliseconds(10_240),
+            ]
+        )
         expectEqual(RaftTimings.backoff(after: 99, atMost: .milliseconds(500)), .milliseconds(500))
     }
 }

@@ -8,8 +8,14 @@ import Testing
 struct RaftNodeTransferTests {
     private func transfer(_ bench: inout NodeBench, to target: ServerID? = nil) -> RaftError? {
         var refusal: RaftError?
-        bench.give { node in do throws(RaftError) { try node.transferLeadership(to: target) } catch { refusal = error }
+        bench.give { node in
+            do throws(RaftError) {
+                try node.transferLeadership(to: target)
+            } catch {
+                refusal = error
+            }
         }
+
         return refusal
     }
 
@@ -52,7 +58,10 @@ struct RaftNodeTransferTests {
         var bench = NodeBench.leader()
         _ = transfer(&bench)
         bench.give { node in node.sendFailed(.timeoutNow(term: 2), to: NodeBench.s2, reason: "EOF") }
-        expectEqual(bench.summary(of: "transferred"), ["transferred: failed to make TimeoutNow RPC to s2: EOF"])
+        expectEqual(
+            bench.summary(of: "transferred"),
+            ["transferred: failed to make TimeoutNow RPC to s2: EOF"]
+        )
     }
 
     @Test func transfer_succeeds_whenLeadershipIsGone() {
@@ -68,8 +77,10 @@ struct RaftNodeTransferTests {
         var bench = NodeBench.leader()
         expectEqual(transfer(&bench, to: NodeBench.s1)?.message, "cannot transfer leadership to itself")
         expectEqual(transfer(&bench, to: ServerID("x"))?.message, "cannot find replication state for x")
+
         var lone = NodeBench.leader(of: 1)
         expectEqual(transfer(&lone)?.message, "cannot find peer")
+
         var follower = NodeBench.follower()
         expectEqual(transfer(&follower), .notLeader)
     }

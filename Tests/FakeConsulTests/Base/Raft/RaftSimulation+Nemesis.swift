@@ -13,6 +13,7 @@ extension RaftSimulation {
         proposes = false
         peace()
         let limit = now + .seconds(60)
+
         while violation == nil, !hasConverged {
             if now > limit {
                 violation = ("Liveness", "no agreement a minute after all faults ended")
@@ -20,7 +21,11 @@ extension RaftSimulation {
             }
             run(for: .milliseconds(250))
         }
-        if violation == nil { observe(.ended(states: memberStates, acknowledged: acknowledged)) }
+
+        if violation == nil {
+            observe(.ended(states: memberStates, acknowledged: acknowledged))
+        }
+
         return violation.map { _ in report }
     }
 
@@ -30,7 +35,11 @@ extension RaftSimulation {
     }
 
     private var memberNumbers: [Int] {
-        guard let leaderNumber, let members = servers[leaderNumber].node?.membership.latest else { return [] }
+        guard let leaderNumber,
+            let members = servers[leaderNumber].node?.membership.latest
+        else {
+            return []
+        }
         return servers.indices.filter { members.contains(servers[$0].id) }
     }
 
@@ -38,6 +47,7 @@ extension RaftSimulation {
 
     var hasConverged: Bool {
         guard let leaderNumber, let leader = servers[leaderNumber].node else { return false }
+
         return leader.commitIndex == leader.log.lastIndex
             && memberNumbers.allSatisfy {
                 let node = servers[$0].node
@@ -52,35 +62,53 @@ extension RaftSimulation {
             partitions = []
             links.usual = .local
         }
+
         for number in servers.indices {
             thaw(number)
-            if servers[number].node == nil { boot(number) }
+            if servers[number].node == nil {
+                boot(number)
+            }
         }
+
         isAtPeace = true
     }
 
     /// One fault, or the end of one, at random.
     func strike() {
-        if isAtPeace { return }
+        if isAtPeace {
+            return
+        }
+
         let number = Int(random.below(UInt64(servers.count)))
         let machines = servers.indices.map { MachineID($0) }
         switch random.below(20) {
-        case 0, 1: crash(number)
-        case 2, 3, 4, 5: servers.indices.filter { servers[$0].node == nil }.forEach(boot)
-        case 6: freeze(number)
-        case 7, 8: servers.indices.forEach(thaw)
-        case 9: cut(.isolating(machines[number], from: machines))
-        case 10: cut(randomPartition(machines))
+        case 0, 1:
+            crash(number)
+        case 2, 3, 4, 5:
+            servers.indices.filter { servers[$0].node == nil }.forEach(boot)
+        case 6:
+            freeze(number)
+        case 7, 8:
+            servers.indices.forEach(thaw)
+        case 9:
+            cut(.isolating(machines[number], from: machines))
+        case 10:
+            cut(randomPartition(machines))
         case 11, 12, 13:
             change {
                 links.healAll()
                 partitions = []
             }
-        case 14: change { links.usual = randomQuality() }
-        case 15: change { links.usual = .local }
-        case 16, 17: servers.indices.forEach(compact)
-        default: disturbLeader(number)
+        case 14:
+            change { links.usual = randomQuality() }
+        case 15:
+            change { links.usual = .local }
+        case 16, 17:
+            servers.indices.forEach(compact)
+        default:
+            disturbLeader(number)
         }
+
         queue.schedule(at: now + random.duration(in: .milliseconds(50)..<(.seconds(1))), .nemesis)
     }
 
@@ -118,6 +146,7 @@ extension RaftSimulation {
                 act(number) { node in node.wake(with: id) }
             }
         }
+
         body()
     }
 
@@ -126,8 +155,12 @@ extension RaftSimulation {
         let server = servers[number]
         server.incarnation += 1
         server.node = RaftNode(
-            id: server.id, durable: server.disk, timings: timings,
-            random: random.fork("node \(number) \(server.incarnation)"))
+            id: server.id,
+            durable: server.disk,
+            timings: timings,
+            random: random.fork("node \(number) \(server.incarnation)")
+        )
+
         server.node?.preVote = preVotes[number % preVotes.count]
         server.commands = []
         server.applied = 0
@@ -138,31 +171,48 @@ extension RaftSimulation {
     func crash(_ number: Int) {
         let server = servers[number]
         guard let node = server.node else { return }
+
         expectEqual(node.term, server.disk.term, "\(report)")
         expectEqual(node.votedFor, server.disk.votedFor, "\(report)")
         expectEqual(node.log.lastIndex, server.disk.log.lastIndex, "\(report)")
+
         change { links[MachineID(number)] = .dead }
-        for timer in server.timers.values { queue.cancel(timer) }
+        for timer in server.timers.values {
+            queue.cancel(timer)
+        }
+
         server.timers = [:]
         server.overdue = []
         server.node = nil
         server.incarnation += 1
+
         if sabotage == .forgetfulDisks {
             let last = server.disk.log.lastIndex
-            server.disk.log.truncate(from: max(last > 5 ? last - 5 : 2, server.disk.log.snapshotIndex + 1))
+            server.disk.log.truncate(
+                from: max(
+                    last > 5 ? last - 5 : 2,
+                    server.disk.log.snapshotIndex + 1
+                )
+            )
         }
     }
 
     private func freeze(_ number: Int) {
-        if servers[number].node != nil { change { links[MachineID(number)] = .frozen } }
+        if servers[number].node != nil {
+            change { links[MachineID(number)] = .frozen }
+        }
     }
 
     func thaw(_ number: Int) {
         guard links[MachineID(number)] == .frozen else { return }
+
         change { links[MachineID(number)] = .running }
         let overdue = servers[number].overdue
         servers[number].overdue = []
-        for timer in overdue { act(number) { node in node.timerFired(timer) } }
+
+        for timer in overdue {
+            act(number) { node in node.timerFired(timer) }
+        }
     }
 
     private func compact(_ number: Int) {
@@ -177,15 +227,19 @@ extension RaftSimulation {
     /// Hands leadership over, or changes the members of a cluster that can spare one.
     private func disturbLeader(_ number: Int) {
         guard let leader = leaderNumber, links[MachineID(leader)] == .running else { return }
+
         let id = servers[number].id
         let choice = servers.count > 3 ? random.below(4) : 0
         act(leader) { node in
             switch choice {
-            case 0: try? node.transferLeadership()
-            case 1 where node.membership.latest.quorum > 2: _ = try? node.changeMembership(.demoteVoter(id))
+            case 0:
+                try? node.transferLeadership()
+            case 1 where node.membership.latest.quorum > 2:
+                _ = try? node.changeMembership(.demoteVoter(id))
             case 2 where node.membership.latest.quorum > 2 && number != leader:
                 _ = try? node.changeMembership(.remove(id))
-            default: _ = try? node.changeMembership(.addVoter(id, address: "10.0.0.\(number):8300"))
+            default:
+                _ = try? node.changeMembership(.addVoter(id, address: "10.0.0.\(number):8300"))
             }
         }
     }
@@ -193,10 +247,14 @@ extension RaftSimulation {
     /// A line of the trace for what shows outside.
     func note(_ effect: RaftEffect<Int>, of number: Int) {
         switch effect {
-        case .became(let role, let term): trace.record(Note(word: role.rawValue, server: number, value: term), at: now)
-        case .apply(let range): trace.record(Note(word: "apply", server: number, value: range.upperBound), at: now)
-        case .persistVote(let term, _): trace.record(Note(word: "vote", server: number, value: term), at: now)
-        default: break
+        case .became(let role, let term):
+            trace.record(Note(word: role.rawValue, server: number, value: term), at: now)
+        case .apply(let range):
+            trace.record(Note(word: "apply", server: number, value: range.upperBound), at: now)
+        case .persistVote(let term, _):
+            trace.record(Note(word: "vote", server: number, value: term), at: now)
+        default:
+            break
         }
     }
 

@@ -5,8 +5,10 @@
 extension RaftTimings {
     /// Short enough that much happens in a few seconds of chaos.
     static let lively = RaftTimings(
-        heartbeatTimeout: .milliseconds(200), electionTimeout: .milliseconds(200),
-        leaderLeaseTimeout: .milliseconds(100))
+        heartbeatTimeout: .milliseconds(200),
+        electionTimeout: .milliseconds(200),
+        leaderLeaseTimeout: .milliseconds(100)
+    )
 }
 
 /// A cluster of nodes over simulated links and disks, watched by the checkers at every step.
@@ -42,7 +44,10 @@ final class RaftSimulation {
         var timers: [RaftTimer: EventID] = [:]
         var overdue: [RaftTimer] = []
         var incarnation = 0
-        init(_ number: Int) { id = ServerID("s\(number)") }
+
+        init(_ number: Int) {
+            id = ServerID("s\(number)")
+        }
     }
 
     let seed: UInt64
@@ -71,10 +76,17 @@ final class RaftSimulation {
     var snapshots: [LogIndex: [Int]] = [:]
 
     init(
-        servers count: Int, seed: UInt64, timings: RaftTimings = .lively, sabotage: Sabotage? = nil,
-        rests: Bool = false, preVotes: [PreVote] = [.unknown],
+        servers count: Int,
+        seed: UInt64,
+        timings: RaftTimings = .lively,
+        sabotage: Sabotage? = nil,
+        rests: Bool = false,
+        preVotes: [PreVote] = [.unknown],
         watchedBy checkers: [any RaftChecker] = [
-            OneLeaderPerTerm(), LogMatching(), CommittedNeverLost(), StateMachinesAgree(),
+            OneLeaderPerTerm(),
+            LogMatching(),
+            CommittedNeverLost(),
+            StateMachinesAgree(),
         ]
     ) {
         self.checkers = checkers
@@ -91,11 +103,16 @@ final class RaftSimulation {
         trace = Trace(start: now, keeping: 30)
         servers = (0..<count).map(Server.init)
         let configuration = RaftConfiguration(
-            servers: servers.enumerated().map { RaftServer(suffrage: .voter, id: $1.id, address: "10.0.0.\($0):8300") })
+            servers: servers.enumerated().map {
+                RaftServer(suffrage: .voter, id: $1.id, address: "10.0.0.\($0):8300")
+            }
+        )
+
         for number in servers.indices {
             boot(number)
             act(number) { node in try? node.bootstrap(configuration) }
         }
+
         queue.schedule(at: now + .milliseconds(100), .proposal)
     }
 
@@ -106,13 +123,17 @@ final class RaftSimulation {
 
     func observe(_ observation: RaftObservation) {
         for index in checkers.indices where violation == nil {
-            if let text = checkers[index].observe(observation) { violation = (type(of: checkers[index]).name, text) }
+            if let text = checkers[index].observe(observation) {
+                violation = (type(of: checkers[index]).name, text)
+            }
         }
     }
 
     // MARK: Time
 
-    func run(for duration: Duration) { run(until: now + duration) }
+    func run(for duration: Duration) {
+        run(until: now + duration)
+    }
 
     func run(until end: Instant) {
         while violation == nil, let (deadline, event) = queue.popNext(upTo: end) {
@@ -126,23 +147,39 @@ final class RaftSimulation {
     private func handle(_ event: Event) {
         switch event {
         case .arrival(let message, let source, let target, let incarnation):
-            guard servers[target].incarnation == incarnation, links[MachineID(target)] == .running else { return }
+            guard servers[target].incarnation == incarnation,
+                links[MachineID(target)] == .running
+            else {
+                return
+            }
             let id = servers[source].id
             act(target) { node in node.receive(message, from: id) }
         case .refusal(let message, let source, let target, let incarnation):
-            guard servers[source].incarnation == incarnation, links[MachineID(source)] == .running else { return }
+            guard servers[source].incarnation == incarnation,
+                links[MachineID(source)] == .running
+            else {
+                return
+            }
             let id = servers[target].id
             act(source) { node in node.sendFailed(message, to: id, reason: "refused") }
         case .timer(let timer, let number):
             servers[number].timers[timer] = nil
-            guard links[MachineID(number)] == .running else { return servers[number].overdue.append(timer) }
+            guard links[MachineID(number)] == .running else {
+                return servers[number].overdue.append(timer)
+            }
             act(number) { node in node.timerFired(timer) }
-            if rests, case .heartbeat = timer { restWherePossible(number) }
+            if rests, case .heartbeat = timer {
+                restWherePossible(number)
+            }
         case .proposal:
             guard proposes else { return }
             propose()
-            queue.schedule(at: now + random.duration(in: .milliseconds(20)..<(.milliseconds(200))), .proposal)
-        case .nemesis: strike()
+            queue.schedule(
+                at: now + random.duration(in: .milliseconds(20)..<(.milliseconds(200))),
+                .proposal
+            )
+        case .nemesis:
+            strike()
         }
     }
 
@@ -153,50 +190,77 @@ final class RaftSimulation {
         guard servers[number].node != nil else { return }
         servers[number].node!.now = now
         fact(&servers[number].node!)
-        for effect in servers[number].node!.effects.takeAll() { carryOut(effect, of: number) }
+        for effect in servers[number].node!.effects.takeAll() {
+            carryOut(effect, of: number)
+        }
     }
 
     private func carryOut(_ effect: RaftEffect<Int>, of number: Int) {
         let server = servers[number]
         note(effect, of: number)
+
         switch effect {
-        case .send(let message, let target): send(message, from: number, to: target)
+        case .send(let message, let target):
+            send(message, from: number, to: target)
         case .setTimer(let timer, let deadline):
-            if let id = server.timers[timer] { queue.cancel(id) }
+            if let id = server.timers[timer] {
+                queue.cancel(id)
+            }
             server.timers[timer] = queue.schedule(at: deadline, .timer(timer, server: number))
-        case .cancelTimer(let timer): if let id = server.timers.removeValue(forKey: timer) { queue.cancel(id) }
-        case .persistVote(let term, let vote): (server.disk.term, server.disk.votedFor) = (term, vote)
+        case .cancelTimer(let timer):
+            if let id = server.timers.removeValue(forKey: timer) {
+                queue.cancel(id)
+            }
+        case .persistVote(let term, let vote):
+            server.disk.term = term
+            server.disk.votedFor = vote
         case .persistEntries(let range):
             for entry in server.node!.log[range] {
                 let previousTerm = server.disk.log.lastTerm
                 server.disk.log.append(entry)
                 observe(.appended(server: number, entry, previousTerm: previousTerm))
             }
-        case .truncate(let index): server.disk.log.truncate(from: index)
-        case .persistSnapshot: server.disk.log = server.node!.log
-        case .apply(let range): apply(range, on: number)
-        case .restore(let mark): restore(mark, on: number)
-        case .became(.leader, let term): observe(.becameLeader(server: number, term: term, log: server.node!.log))
+        case .truncate(let index):
+            server.disk.log.truncate(from: index)
+        case .persistSnapshot:
+            server.disk.log = server.node!.log
+        case .apply(let range):
+            apply(range, on: number)
+        case .restore(let mark):
+            restore(mark, on: number)
+        case .became(.leader, let term):
+            observe(.becameLeader(server: number, term: term, log: server.node!.log))
         case .failProposals(let range, _):
-            for index in range where waiting[index]?.server == number { waiting[index] = nil }
+            for index in range where waiting[index]?.server == number {
+                waiting[index] = nil
+            }
         case .endRest(let other):
             let id = server.id
-            if let other = servers.firstIndex(where: { $0.id == other }) { act(other) { node in node.wake(with: id) } }
-        case .became, .leaderChanged, .leaderVerified, .leaderNotVerified, .leadershipTransferEnded: break
+            if let other = servers.firstIndex(where: { $0.id == other }) {
+                act(other) { node in node.wake(with: id) }
+            }
+        case .became, .leaderChanged, .leaderVerified, .leaderNotVerified, .leadershipTransferEnded:
+            break
         }
     }
 
     private func apply(_ range: ClosedRange<LogIndex>, on number: Int) {
         let server = servers[number]
         for entry in server.node!.log[range] {
-            if sabotage == .skippedApplies, random.chance(Ratio(1, in: 200)) { continue }
+            if sabotage == .skippedApplies, random.chance(Ratio(1, in: 200)) {
+                continue
+            }
+
             observe(.applied(server: number, entry))
             server.applied = entry.index
             guard case .command(let command) = entry.kind else { continue }
+
             server.commands.append(command)
             if let waiter = waiting[entry.index], waiter.server == number {
                 waiting[entry.index] = nil
-                if waiter.command == command { acknowledged.append(command) }
+                if waiter.command == command {
+                    acknowledged.append(command)
+                }
             }
         }
     }
@@ -210,9 +274,14 @@ final class RaftSimulation {
     private func restWherePossible(_ leader: Int) {
         for other in servers.indices where other != leader {
             guard links.isFlawless(between: MachineID(leader), and: MachineID(other)),
-                let follower = servers[other].node, servers[leader].node?.canRest(with: follower) == true
-            else { continue }
-            let (leaderID, followerID) = (servers[leader].id, servers[other].id)
+                let follower = servers[other].node,
+                servers[leader].node?.canRest(with: follower) == true
+            else {
+                continue
+            }
+
+            let leaderID = servers[leader].id
+            let followerID = servers[other].id
             act(leader) { node in node.rest(with: followerID) }
             act(other) { node in node.rest(with: leaderID) }
         }
@@ -222,43 +291,80 @@ final class RaftSimulation {
 
     private func send(_ message: RaftMessage<Int>, from source: Int, to target: ServerID) {
         guard let target = servers.firstIndex(where: { $0.id == target }) else { return }
+
         let message = sabotage == nil ? message : spoil(message)
         switch links.outcome(from: MachineID(source), to: MachineID(target), using: &linkRandom) {
         case .delivered(let delay):
             let incarnation = servers[target].incarnation
-            queue.schedule(at: now + delay, .arrival(message, from: source, to: target, incarnation: incarnation))
+            queue.schedule(
+                at: now + delay,
+                .arrival(message, from: source, to: target, incarnation: incarnation)
+            )
         case .refused:
             let incarnation = servers[source].incarnation
             queue.schedule(
-                at: now + .microseconds(100), .refusal(message, from: source, to: target, incarnation: incarnation))
-        case .lost: if sabotage == .forgedAcknowledgements { forgeReply(to: message, from: target, to: source) }
+                at: now + .microseconds(100),
+                .refusal(message, from: source, to: target, incarnation: incarnation)
+            )
+        case .lost:
+            if sabotage == .forgedAcknowledgements {
+                forgeReply(to: message, from: target, to: source)
+            }
         }
     }
 
     private func spoil(_ message: RaftMessage<Int>) -> RaftMessage<Int> {
         switch (sabotage, message) {
-        case (.forgedVotes, .voteReply(let reply)): return .voteReply(VoteReply(term: reply.term, isGranted: true))
+        case (.forgedVotes, .voteReply(let reply)):
+            return .voteReply(VoteReply(term: reply.term, isGranted: true))
         case (.garbledCommands, .appendEntries(let request)) where random.chance(Ratio(1, in: 20)):
             let entries = request.entries.map {
-                LogEntry<Int>(index: $0.index, term: $0.term, proposedAt: $0.proposedAt, kind: .command(-1))
+                LogEntry<Int>(
+                    index: $0.index,
+                    term: $0.term,
+                    proposedAt: $0.proposedAt,
+                    kind: .command(-1)
+                )
             }
+
             return .appendEntries(
                 AppendEntries(
-                    term: request.term, sequence: request.sequence, isHeartbeat: request.isHeartbeat,
-                    previousIndex: request.previousIndex, previousTerm: request.previousTerm, entries: entries,
-                    commitIndex: request.commitIndex))
-        default: return message
+                    term: request.term,
+                    sequence: request.sequence,
+                    isHeartbeat: request.isHeartbeat,
+                    previousIndex: request.previousIndex,
+                    previousTerm: request.previousTerm,
+                    entries: entries,
+                    commitIndex: request.commitIndex
+                )
+            )
+        default:
+            return message
         }
     }
 
     private func forgeReply(to message: RaftMessage<Int>, from source: Int, to target: Int) {
         guard case .appendEntries(let request) = message else { return }
+
         let reply = AppendReply(
-            term: request.term, sequence: request.sequence, isHeartbeat: request.isHeartbeat, isAccepted: true,
-            index: request.previousIndex + LogIndex(request.entries.count), lastIndex: 0, commitIndex: 0)
+            term: request.term,
+            sequence: request.sequence,
+            isHeartbeat: request.isHeartbeat,
+            isAccepted: true,
+            index: request.previousIndex + LogIndex(request.entries.count),
+            lastIndex: 0,
+            commitIndex: 0
+        )
+
         queue.schedule(
             at: now + .milliseconds(1),
-            .arrival(.appendReply(reply), from: source, to: target, incarnation: servers[target].incarnation))
+            .arrival(
+                .appendReply(reply),
+                from: source,
+                to: target,
+                incarnation: servers[target].incarnation
+            )
+        )
     }
 
     // MARK: Clients
@@ -266,9 +372,16 @@ final class RaftSimulation {
     private func propose() {
         guard let number = random.pick(from: servers.indices.filter { servers[$0].node?.isLeader == true }),
             links[MachineID(number)] == .running
-        else { return }
+        else {
+            return
+        }
+
         let command = nextCommand
         nextCommand += 1
-        act(number) { node in if let index = try? node.propose(command) { waiting[index] = (command, number) } }
+        act(number) { node in
+            if let index = try? node.propose(command) {
+                waiting[index] = (command, number)
+            }
+        }
     }
 }

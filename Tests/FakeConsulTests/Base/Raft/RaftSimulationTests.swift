@@ -7,37 +7,59 @@ import Testing
 
 /// Clusters under crashes, freezes, partitions, loss, compaction, hand-overs and changes of members.
 struct RaftSimulationTests {
-    @Test(arguments: 0..<10) func threeServers_keepAllLaws(block: UInt64) {
+    @Test(arguments: 0..<10)
+    func threeServers_keepAllLaws(block: UInt64) {
         for seed in (block * 15)..<(block * 15 + 15) {
             let simulation = RaftSimulation(servers: 3, seed: seed, rests: seed % 2 == 1)
-            if let report = simulation.runToTheEnd(chaos: .seconds(4)) { Issue.record("\(report)") }
+            if let report = simulation.runToTheEnd(chaos: .seconds(4)) {
+                Issue.record("\(report)")
+            }
         }
     }
 
-    @Test(arguments: 0..<10) func fiveServers_keepAllLaws(block: UInt64) {
+    @Test(arguments: 0..<10)
+    func fiveServers_keepAllLaws(block: UInt64) {
         for seed in (1_000 + block * 15)..<(1_000 + block * 15 + 15) {
             let simulation = RaftSimulation(servers: 5, seed: seed, rests: seed % 2 == 1)
-            if let report = simulation.runToTheEnd(chaos: .seconds(4)) { Issue.record("\(report)") }
+            if let report = simulation.runToTheEnd(chaos: .seconds(4)) {
+                Issue.record("\(report)")
+            }
         }
     }
 
-    @Test(arguments: [[PreVote.asks], [.unknown, .asks], [.answers, .asks, .unknown]]) func mixedReleases_keepAllLaws(
-        preVotes: [PreVote]
-    ) {
+    @Test(arguments: [[PreVote.asks], [.unknown, .asks], [.answers, .asks, .unknown]])
+    func mixedReleases_keepAllLaws(preVotes: [PreVote]) {
         for seed in UInt64(2_000)..<2_030 {
-            let simulation = RaftSimulation(servers: 3, seed: seed, rests: seed % 2 == 1, preVotes: preVotes)
-            if let report = simulation.runToTheEnd(chaos: .seconds(4)) { Issue.record("\(report)") }
+            let simulation = RaftSimulation(
+                servers: 3,
+                seed: seed,
+                rests: seed % 2 == 1,
+                preVotes: preVotes
+            )
+
+            if let report = simulation.runToTheEnd(chaos: .seconds(4)) {
+                Issue.record("\(report)")
+            }
         }
     }
 
     /// A checker that never fires proves nothing.
     @Test(arguments: [
-        (RaftSimulation.Sabotage.forgedVotes, OneLeaderPerTerm() as any RaftChecker), (.garbledCommands, LogMatching()),
-        (.forgedAcknowledgements, CommittedNeverLost()), (.forgetfulDisks, CommittedNeverLost()),
+        (RaftSimulation.Sabotage.forgedVotes, OneLeaderPerTerm() as any RaftChecker),
+        (.garbledCommands, LogMatching()),
+        (.forgedAcknowledgements, CommittedNeverLost()),
+        (.forgetfulDisks, CommittedNeverLost()),
         (.skippedApplies, StateMachinesAgree()),
-    ]) func checker_noticesABrokenPart(sabotage: RaftSimulation.Sabotage, checker: any RaftChecker) {
+    ])
+    func checker_noticesABrokenPart(sabotage: RaftSimulation.Sabotage, checker: any RaftChecker) {
         let caught = (UInt64(0)..<40).contains { seed in
-            let simulation = RaftSimulation(servers: 3, seed: seed, sabotage: sabotage, watchedBy: [checker])
+            let simulation = RaftSimulation(
+                servers: 3,
+                seed: seed,
+                sabotage: sabotage,
+                watchedBy: [checker]
+            )
+
             _ = simulation.runToTheEnd(chaos: .seconds(10))
             return simulation.violation?.checker == type(of: checker).name
         }
@@ -50,6 +72,7 @@ struct RaftSimulationTests {
             _ = simulation.runToTheEnd(chaos: .seconds(10))
             return simulation.trace.hash
         }
+
         expectEqual(hash(7), hash(7))
         expectNotEqual(hash(7), hash(8))
     }

@@ -8,7 +8,10 @@ import Testing
 extension RaftTimings {
     /// The defaults of hashicorp/raft. Consul multiplies them by `raft_multiplier`, which is 5 by default.
     static let standard = RaftTimings(
-        heartbeatTimeout: .seconds(1), electionTimeout: .seconds(1), leaderLeaseTimeout: .milliseconds(500))
+        heartbeatTimeout: .seconds(1),
+        electionTimeout: .seconds(1),
+        leaderLeaseTimeout: .milliseconds(500)
+    )
 }
 
 struct RaftTimingsTests {
@@ -29,8 +32,10 @@ struct RaftTimingsTests {
         var configuration = try AgentConfiguration.development("")
         configuration.simulation.release = .v1_16
         expectEqual(configuration.preVote, .unknown)
+
         configuration.simulation.release = .v1_22
         expectEqual(configuration.preVote, .asks)
+
         configuration.raft.disablePreVote = true
         expectEqual(configuration.preVote, .answers)
     }

@@ -16,6 +16,7 @@ struct VersionsPageTests {
         let list = try require(old.range(of: "\n### ")).lowerBound
         var page = String(old[..<list])
         let releases = Dictionary(grouping: Change.allCases, by: \.span.lowerBound)
+
         for (release, changes) in releases.sorted(by: { $0.key > $1.key }) {
             page += "\n### \(release)\n\n"
             for effect in Change.Effect.allCases {
@@ -25,10 +26,20 @@ struct VersionsPageTests {
                 }
             }
         }
+
         if ProcessInfo.processInfo.environment["UPDATE_DOCUMENTS"] == "1" {
             try page.write(toFile: path, atomically: true, encoding: .utf8)
         }
-        expect(page, contains: "The default is \(ConsulRelease.standard).", "docs/versions.md names another default")
-        expectEqual(page, old, "docs/versions.md is old: UPDATE_DOCUMENTS=1 swift test --filter versionsPage")
+
+        expect(
+            page,
+            contains: "The default is \(ConsulRelease.standard).",
+            "docs/versions.md names another default"
+        )
+        expectEqual(
+            page,
+            old,
+            "docs/versions.md is old: UPDATE_DOCUMENTS=1 swift test --filter versionsPage"
+        )
     }
 }

@@ -6,17 +6,26 @@ import Testing
 @testable import FakeConsul
 
 struct EventQueueTests {
-    private func at(_ nanoseconds: Int64) -> Instant { Instant(nanoseconds: nanoseconds) }
+    private func at(_ nanoseconds: Int64) -> Instant {
+        Instant(nanoseconds: nanoseconds)
+    }
 
-    private func drain(_ queue: inout EventQueue<Int>, upTo limit: Instant = Instant(nanoseconds: .max)) -> [Int] {
+    private func drain(
+        _ queue: inout EventQueue<Int>,
+        upTo limit: Instant = Instant(nanoseconds: .max)
+    ) -> [Int] {
         var events: [Int] = []
-        while let (_, event) = queue.popNext(upTo: limit) { events.append(event) }
+        while let (_, event) = queue.popNext(upTo: limit) {
+            events.append(event)
+        }
         return events
     }
 
     @Test func popNext_ordersByDeadlineThenByScheduling() {
         var queue = EventQueue<Int>()
-        for (index, deadline) in [5, 3, 5, 1, 3, 5].enumerated() { queue.schedule(at: at(Int64(deadline)), index) }
+        for (index, deadline) in [5, 3, 5, 1, 3, 5].enumerated() {
+            queue.schedule(at: at(Int64(deadline)), index)
+        }
         expectEqual(drain(&queue), [3, 1, 4, 0, 2, 5])
         expectEqual(queue.count, 0)
     }
@@ -53,15 +62,18 @@ struct EventQueueTests {
     @Test func cancel_keepsMemoryBounded() {
         var queue = EventQueue<Int>()
         queue.schedule(at: at(0), 0)
+
         for round in 0..<10_000 {
             let id = queue.schedule(at: at(Int64(1_000_000 - round)), round)
             queue.cancel(id)
         }
+
         expectEqual(queue.count, 1)
         expect(Mirror(reflecting: queue).children.allSatisfy { (($0.value as? [Any])?.count ?? 0) < 100 })
     }
 
-    @Test(arguments: 0..<20) func anyHistory_popsWhatASortedListWould(seed: UInt64) {
+    @Test(arguments: 0..<20)
+    func anyHistory_popsWhatASortedListWould(seed: UInt64) {
         var random = SeededRandom(seed: seed, name: "queue")
         var queue = EventQueue<Int>()
         var model: [(deadline: Instant, event: Int, id: EventID)] = []
@@ -83,6 +95,7 @@ struct EventQueueTests {
                 expectEqual(popped?.event, expected?.event, "seed \(seed)")
                 expectEqual(popped?.deadline, expected?.deadline, "seed \(seed)")
             }
+
             expectEqual(queue.count, model.count)
             expectEqual(queue.next, model.map(\.deadline).min())
         }

@@ -3,7 +3,9 @@
 @testable import FakeConsul
 
 extension LinkSet {
-    init(_ ends: [LinkEnds]) { self = ends.reduce(.groups([])) { $0 + .oneWay(from: [$1.source], to: [$1.target]) } }
+    init(_ ends: [LinkEnds]) {
+        self = ends.reduce(.groups([])) { $0 + .oneWay(from: [$1.source], to: [$1.target]) }
+    }
 
     var ends: [LinkEnds] { LinkSet.ends(of: [self]) }
 
@@ -26,9 +28,12 @@ extension LinkSet {
         for a in machines.indices {
             for b in machines.indices where a != b {
                 let distance = min((a - b + count) % count, (b - a + count) % count)
-                if distance > reach { cuts.append(LinkEnds(source: machines[a], target: machines[b])) }
+                if distance > reach {
+                    cuts.append(LinkEnds(source: machines[a], target: machines[b]))
+                }
             }
         }
+
         return LinkSet(cuts)
     }
 }

@@ -44,7 +44,9 @@ struct LinkSetTests {
     @Test func majoritiesRing_givesEachItsOwnMajority() {
         let partition = LinkSet.majoritiesRing(machines)
         expectEqual(
-            (1...5).map { heard(by: $0, partition) }, [[1, 2, 5], [1, 2, 3], [2, 3, 4], [3, 4, 5], [1, 4, 5]])
+            (1...5).map { heard(by: $0, partition) },
+            [[1, 2, 5], [1, 2, 3], [2, 3, 4], [3, 4, 5], [1, 4, 5]]
+        )
     }
 
     @Test func ends_areSortedAndUnique() {

@@ -21,6 +21,7 @@ struct LinksTests {
         let links = Links()
         links.change(.oneWay(from: [a], to: [b]), id: 1) { $0.latency = .milliseconds(5) }
         links.change(.oneWay(from: [a], to: [b, c]), id: 2) { $0.jitter += .milliseconds(3) }
+
         for _ in 0..<50 {
             guard case .delivered(let delay) = links.outcome(from: a, to: b, using: &random) else {
                 Issue.record("not delivered")
@@ -29,9 +30,11 @@ struct LinksTests {
             expectAtLeast(delay, .milliseconds(5))
             expectLessThan(delay, .milliseconds(8))
         }
+
         expectEqual(links.outcome(from: b, to: a, using: &random), .delivered(after: .microseconds(200)))
         links.undoChange(1)
         expectEqual(links.quality(from: a, to: b).jitter, .milliseconds(3))
+
         links.undoChange(2)
         expectEqual(links.quality(from: a, to: b), .local)
     }
@@ -39,7 +42,10 @@ struct LinksTests {
     @Test mutating func link_losesItsShare() {
         let links = Links(usual: LinkQuality(latency: .zero, loss: Ratio(1, in: 4)))
         var lost = 0
-        for _ in 0..<1_000 where links.outcome(from: a, to: b, using: &random) == .lost { lost += 1 }
+        for _ in 0..<1_000 where links.outcome(from: a, to: b, using: &random) == .lost {
+            lost += 1
+        }
+
         expect(lost, isIn: 200...300)
         expect(!links.isFlawless(between: a, and: b))
     }
@@ -48,10 +54,12 @@ struct LinksTests {
         let links = Links()
         links[b] = .dead
         expectEqual(links.outcome(from: a, to: b, using: &random), .refused)
+
         links[b] = .frozen
         expectEqual(links.outcome(from: a, to: b, using: &random), .lost)
         expectEqual(links.outcome(from: b, to: a, using: &random), .lost)
         expect(!links.isFlawless(between: a, and: b))
+
         links[b] = .running
         expect(links.isFlawless(between: a, and: b))
     }
@@ -80,9 +88,11 @@ struct LinksTests {
         links.heal(lonely)
         expectNotEqual(links.outcome(from: a, to: b, using: &random), .lost)
         expectEqual(links.outcome(from: a, to: c, using: &random), .lost)
+
         links.heal(split)
         links.heal(split)
         expectNotEqual(links.outcome(from: a, to: c, using: &random), .lost)
+
         links.cut(split)
         links.healAll()
         expect(links.isFlawless(between: a, and: c))

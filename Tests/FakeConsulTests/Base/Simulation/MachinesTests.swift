@@ -8,7 +8,11 @@ import Testing
 struct MachinesTests {
     private let machines = Machines(startingAt: Instant(nanoseconds: 0), random: SeededRandom(seed: 1))
     private let machine = MachineID(0)
-    private final class Log { var lines: [String] = [] }
+
+    private final class Log {
+        var lines: [String] = []
+    }
+
     private let log = Log()
 
     private func schedule(_ line: String, at seconds: Int64, on machine: MachineID? = nil) {
@@ -28,6 +32,7 @@ struct MachinesTests {
         advance(to: 1)
         expectEqual(log.lines, ["a"])
         expectEqual(machines.now, Instant(nanoseconds: 0) + .seconds(1))
+
         advance(to: 5)
         expectEqual(log.lines, ["a", "b", "c"])
         expectEqual(machines.now, Instant(nanoseconds: 0) + .seconds(5))
@@ -36,7 +41,9 @@ struct MachinesTests {
     @Test func frozenProcess_firesOverdueTimersFirst_whenResumed() {
         machines.links[machine] = .frozen
         machines.send(to: machine, after: .seconds(1)) { [log] in log.lines.append("message") }
-        machines.setTimer(at: machines.now + .seconds(2), on: machine) { [log] in log.lines.append("timer") }
+        machines.setTimer(at: machines.now + .seconds(2), on: machine) { [log] in
+            log.lines.append("timer")
+        }
         advance(to: 5)
         machines.links[machine] = .running
         machines.release(machine)
@@ -50,8 +57,10 @@ struct MachinesTests {
         machines.links[machine] = .frozen
         machines.hold(on: machine, { [log] in log.lines.append("request") }, dropped: {})
         expectEqual(machines.heldCount, 1)
+
         advance(to: 5)
         expectEqual(log.lines, ["other"])
+
         machines.links[machine] = .running
         machines.release(machine)
         advance(to: 5)
@@ -63,7 +72,9 @@ struct MachinesTests {
         func timer(_ line: String) -> EventID {
             machines.schedule(at: machines.now + .seconds(1), on: machine) { [log] in log.lines.append(line) }
         }
-        let (first, second) = (timer("first"), timer("second"))
+
+        let first = timer("first")
+        let second = timer("second")
         machines.links[machine] = .frozen
         machines.hold(on: machine) { [machines] in machines.cancel(second) }
         advance(to: 5)
@@ -98,12 +109,15 @@ struct MachinesTests {
     @Test func messages_areCounted_whileTheyAreInTheNetwork() {
         machines.send(to: machine, after: .seconds(1)) { [log] in log.lines.append("message") }
         expectEqual(machines.messageCount, 1)
+
         machines.links[machine] = .frozen
         advance(to: 2)
         expectEqual(machines.messageCount, 0)
+
         machines.links[machine] = .running
         machines.release(machine)
         expectEqual(machines.messageCount, 1)
+
         advance(to: 2)
         expectEqual(machines.messageCount, 0)
         expectEqual(log.lines, ["message"])

@@ -15,7 +15,11 @@ struct NetworkSpaceTests {
         let places = NetworkSpace.places(distances)
         for a in distances.indices {
             for b in distances.indices where a != b {
-                expectLessThan(abs(distance(places[a], places[b]) - distances[a][b]), tolerance, "\(a) to \(b)")
+                expectLessThan(
+                    abs(distance(places[a], places[b]) - distances[a][b]),
+                    tolerance,
+                    "\(a) to \(b)"
+                )
             }
         }
     }
@@ -51,9 +55,16 @@ struct NetworkSpaceTests {
         for _ in 0..<50 {
             let count = 2 + Int(random.below(20))
             var drawn: [Double] = []
-            for _ in 0..<(count * count) { drawn.append(Double(random.below(1_000_000)) / 1e6) }
+            for _ in 0..<(count * count) {
+                drawn.append(Double(random.below(1_000_000)) / 1e6)
+            }
+
             let places = NetworkSpace.places(matrix(count) { drawn[$0 * count + $1] })
-            expect(places.allSatisfy { $0.height >= 0 && ($0.vector + [$0.height]).allSatisfy(\.isFinite) })
+            expect(
+                places.allSatisfy {
+                    $0.height >= 0 && ($0.vector + [$0.height]).allSatisfy(\.isFinite)
+                }
+            )
         }
     }
 }

@@ -14,6 +14,10 @@ struct RatioTextTests {
         expectNil(Ratio("1/3")?.number)
     }
 
-    @Test(arguments: ["", "-0.1", "1.1", "nan", "inf", "1/0", "2/1", "1/2/3", "x", "1/", "99999999999999999999/1"])
-    func nonsense_isRefused(_ text: String) { expectNil(Ratio(text)) }
+    @Test(arguments: [
+        "", "-0.1", "1.1", "nan", "inf", "1/0", "2/1", "1/2/3", "x", "1/", "99999999999999999999/1",
+    ])
+    func nonsense_isRefused(_ text: String) {
+        expectNil(Ratio(text))
+    }
 }

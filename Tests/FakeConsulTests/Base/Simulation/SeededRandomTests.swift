@@ -41,7 +41,10 @@ struct SeededRandomTests {
     @Test func below_reachesEveryNumberEvenly() {
         var random = SeededRandom(seed: 3)
         var counts = [Int](repeating: 0, count: 7)
-        for _ in 0..<7_000 { counts[Int(random.below(7))] += 1 }
+        for _ in 0..<7_000 {
+            counts[Int(random.below(7))] += 1
+        }
+
         expect(counts.allSatisfy { (850...1150).contains($0) }, "\(counts)")
         expectEqual(random.below(1), 0)
         expectLessThan(random.below(.max), .max)
@@ -54,6 +57,7 @@ struct SeededRandomTests {
             expectAtLeast(duration, .seconds(1))
             expectLessThan(duration, .seconds(2))
         }
+
         expectEqual(random.duration(in: .seconds(1)..<(.seconds(1))), .seconds(1))
         expectEqual(random.duration(upTo: .zero), .zero)
     }
@@ -61,7 +65,10 @@ struct SeededRandomTests {
     @Test func chance_followsTheRatio() {
         var random = SeededRandom(seed: 5)
         var hits = 0
-        for _ in 0..<10_000 where random.chance(Ratio(1, in: 50)) { hits += 1 }
+        for _ in 0..<10_000 where random.chance(Ratio(1, in: 50)) {
+            hits += 1
+        }
+
         expect(hits, isIn: 150...250)
         expectEqual(random.chance(.always), true)
         expectEqual(random.chance(.never), false)

@@ -17,7 +17,12 @@ struct TraceLineTests {
         expectEqual(written, #"a\x20b\x0a\x5cc\x7fé"#)
     }
 
-    @Test(arguments: [(Int64.min, "-9223372036854775808"), (0, "0"), (-1, "-1"), (.max, "9223372036854775807")])
+    @Test(arguments: [
+        (Int64.min, "-9223372036854775808"),
+        (0, "0"),
+        (-1, "-1"),
+        (.max, "9223372036854775807"),
+    ])
     func number_isDecimal(value: Int64, expected: String) {
         let written = line { $0.number(value) }
         expectEqual(written, expected)
@@ -30,8 +35,8 @@ struct TraceLineTests {
 
     @Test func words_areSeparated() {
         let written = line {
-            $0.word("put");
-            $0.number(3);
+            $0.word("put")
+            $0.number(3)
             $0.word("ok")
         }
         expectEqual(written, "put 3 ok")

@@ -21,7 +21,9 @@ struct TraceTests {
 
     private func trace(keeping: Int, terms: ClosedRange<UInt64>) -> Trace<Elected> {
         var trace = Trace<Elected>(start: start, keeping: keeping)
-        for term in terms { trace.record(Elected(server: "s1", term: term), at: start + .nanoseconds(Int64(term))) }
+        for term in terms {
+            trace.record(Elected(server: "s1", term: term), at: start + .nanoseconds(Int64(term)))
+        }
         return trace
     }
 

@@ -6,7 +6,9 @@ import Testing
 @testable import FakeConsul
 
 struct PathPatternTests {
-    private func matches(_ pattern: PathPattern, _ path: String) -> Bool { pattern.matches(Array(path.utf8)) }
+    private func matches(_ pattern: PathPattern, _ path: String) -> Bool {
+        pattern.matches(Array(path.utf8))
+    }
 
     @Test func literal_isExactWithoutStar_andGlobWithOne() {
         expectEqual(PathPattern("/v1/kv/a"), .exact("/v1/kv/a"))
@@ -23,11 +25,21 @@ struct PathPatternTests {
     }
 
     @Test(arguments: [
-        ("*", "", true), ("*", "/v1", true), ("/v1/*", "/v1/", true), ("/v1/*", "/v1", false),
-        ("/v1/*/service/*", "/v1/health/service/web", true), ("/v1/*/service/*", "/v1/health/node/web", false),
-        ("*/web", "/v1/web", true), ("*/web", "/v1/web/x", false), ("/a*b*c", "/abbcbc", true),
-        ("/a*b*c", "/acb", false), ("/a**c", "/ac", true), ("/aa*aa", "/aaa", false), ("a*", "*a", false),
-    ]) func glob_matchesAnyRun(_ pattern: String, _ path: String, _ isMatched: Bool) {
+        ("*", "", true),
+        ("*", "/v1", true),
+        ("/v1/*", "/v1/", true),
+        ("/v1/*", "/v1", false),
+        ("/v1/*/service/*", "/v1/health/service/web", true),
+        ("/v1/*/service/*", "/v1/health/node/web", false),
+        ("*/web", "/v1/web", true),
+        ("*/web", "/v1/web/x", false),
+        ("/a*b*c", "/abbcbc", true),
+        ("/a*b*c", "/acb", false),
+        ("/a**c", "/ac", true),
+        ("/aa*aa", "/aaa", false),
+        ("a*", "*a", false),
+    ])
+    func glob_matchesAnyRun(_ pattern: String, _ path: String, _ isMatched: Bool) {
         expectEqual(matches(.glob(pattern), path), isMatched)
     }
 
@@ -37,9 +49,14 @@ struct PathPatternTests {
     }
 
     @Test(arguments: [
-        PathPattern.exact("/a"), .exact("/*"), .prefix("/v1/"), .glob("/v1/*"), .glob("/v1"),
+        PathPattern.exact("/a"),
+        .exact("/*"),
+        .prefix("/v1/"),
+        .glob("/v1/*"),
+        .glob("/v1"),
         .anyOf(["/a", "/v1/*", .prefix("/b")]),
-    ]) func json_roundTrips(_ pattern: PathPattern) throws {
+    ])
+    func json_roundTrips(_ pattern: PathPattern) throws {
         var json = JSONWriter()
         pattern.write(to: &json)
         try expectEqual(PathPattern(json: JSONParser.parse(json.bytes), at: "path"), pattern)

@@ -11,7 +11,9 @@ struct WireDelayTests {
         return (0..<count).map { _ in delay.draw(from: &random).nanoseconds }
     }
 
-    @Test func fixed_isAlwaysTheSame() { expectEqual(Set(draws(.fixed(.seconds(3)), 5)), [3_000_000_000]) }
+    @Test func fixed_isAlwaysTheSame() {
+        expectEqual(Set(draws(.fixed(.seconds(3)), 5)), [3_000_000_000])
+    }
 
     @Test func uniform_fillsItsRange() {
         let drawn = draws(.uniform(.seconds(1)..<(.seconds(3))))

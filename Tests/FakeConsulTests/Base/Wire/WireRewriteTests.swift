@@ -9,13 +9,20 @@ struct WireRewriteTests {
     private func response(_ body: String, index: String? = "40") -> Response {
         var response = Response(body: Array(body.utf8))
         response.headers.add(.vary, "Accept-Encoding")
-        if let index { response.headers.add(.consulIndex, index) }
+
+        if let index {
+            response.headers.add(.consulIndex, index)
+        }
+
         response.headers.add(.contentType, "application/json")
         return response
     }
 
     private func applied(
-        _ action: WireAction, to response: Response, for target: String = "/v1/catalog/nodes", _ method: String = "GET",
+        _ action: WireAction,
+        to response: Response,
+        for target: String = "/v1/catalog/nodes",
+        _ method: String = "GET",
         accepts encoding: String = "gzip"
     ) -> Response {
         var response = response
@@ -28,19 +35,33 @@ struct WireRewriteTests {
 
     @Test func emptyList_emptiesListsAndMaps_andNothingElse() {
         expectEqual(applied(.emptyList, to: response("[{\"a\":1}]\n")).text, "[]\n")
-        expectEqual(applied(.emptyList, to: response("{\"consul\":[]}"), for: "/v1/catalog/services").text, "{}")
-        expectEqual(applied(.emptyList, to: response("{\"ID\":1}"), for: "/v1/agent/self").text, "{\"ID\":1}")
-        expectEqual(applied(.emptyList, to: response("[1]"), for: "/v1/session/renew/x", "PUT").text, "[1]")
+        expectEqual(
+            applied(.emptyList, to: response("{\"consul\":[]}"), for: "/v1/catalog/services").text,
+            "{}"
+        )
+        expectEqual(
+            applied(.emptyList, to: response("{\"ID\":1}"), for: "/v1/agent/self").text,
+            "{\"ID\":1}"
+        )
+        expectEqual(
+            applied(.emptyList, to: response("[1]"), for: "/v1/session/renew/x", "PUT").text,
+            "[1]"
+        )
         expectEqual(applied(.emptyList, to: response("true")).text, "true")
+
         var failed = response("[1]")
         failed.status = .internalServerError
         expectEqual(applied(.emptyList, to: failed).text, "[1]")
     }
 
     @Test(arguments: [
-        ("/v1/kv/a", 404, ""), ("/v1/kv/a?raw", 404, ""), ("/v1/kv/?recurse", 404, ""), ("/v1/kv/a/?keys", 404, ""),
+        ("/v1/kv/a", 404, ""),
+        ("/v1/kv/a?raw", 404, ""),
+        ("/v1/kv/?recurse", 404, ""),
+        ("/v1/kv/a/?keys", 404, ""),
         ("/v1/kv/?keys", 200, "[]"),
-    ]) func emptyList_ofKeys_isConsulsAnswerForNone(target: String, status: Int, body: String) {
+    ])
+    func emptyList_ofKeys_isConsulsAnswerForNone(target: String, status: Int, body: String) {
         let empty = applied(.emptyList, to: response("[1]"), for: target)
         expectEqual(empty.status.code, status)
         expectEqual(empty.text, body)
@@ -51,6 +72,7 @@ struct WireRewriteTests {
     @Test func indexes_goBackOrVanish_inTheirPlace() {
         let back = applied(.indexBack(by: 5), to: response("[]"))
         expectEqual(back.headers.fields.map(\.value), ["Accept-Encoding", "35", "application/json"])
+
         let blocking = applied(.indexBack(by: 5), to: response("[]"), for: "/v1/kv/a?index=20")
         expectEqual(blocking.headers[.consulIndex], "15")
         expectEqual(applied(.indexBack(by: 500), to: response("[]")).headers[.consulIndex], "1")
@@ -67,6 +89,7 @@ struct WireRewriteTests {
     @Test func bodies_areCut() throws {
         expectEqual(applied(.truncateBody(), to: response("[1,2,3,4]")).text, "[1,2")
         expectEqual(applied(.truncateBody(afterBytes: 1), to: response("[1,2]")).text, "[")
+
         let cut = applied(.cutGzip, to: response("[1,2,3,4]"))
         expectEqual(cut.headers[.contentEncoding], "gzip")
         #expect(throws: FormatError.self) { try Gzip.decompress(cut.body, limit: 1000) }

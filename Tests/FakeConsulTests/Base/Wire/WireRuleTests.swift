@@ -7,13 +7,17 @@ import Testing
 
 /// Rules as JSON: what is read, what is refused, and that what is written is read again.
 struct WireRuleTests {
-    private func rule(_ json: String) throws -> WireRule { try WireRule(json: Array(json.utf8)) }
+    private func rule(_ json: String) throws -> WireRule {
+        try WireRule(json: Array(json.utf8))
+    }
 
     private func refusal(_ json: String) -> String {
         do {
             let rule = try rule(json)
             return "taken: \(rule)"
-        } catch { return "\(error)" }
+        } catch {
+            return "\(error)"
+        }
     }
 
     @Test func wholeRule_isRead() throws {
@@ -24,38 +28,78 @@ struct WireRuleTests {
              "actions": [{"delay": {"mean": "1s", "deviation": "200ms"}}, "empty_list"],
              "probability": 0.25, "after": 2, "count": 3, "for": "1m30s", "carried_out": true,
              "also_waiting": true}
-            """#)
+            """#
+        )
+
         let match = RequestMatch(
-            method: "GET", path: "/v1/kv/*", query: [.present("index"), .equal("dc", "dc1"), .absent("stale")],
-            agent: "node1", client: "127.0.0.1", token: "root")
+            method: "GET",
+            path: "/v1/kv/*",
+            query: [.present("index"), .equal("dc", "dc1"), .absent("stale")],
+            agent: "node1",
+            client: "127.0.0.1",
+            token: "root"
+        )
         expectEqual(
             read,
             WireRule(
-                "slow", match, .delay(.normal(mean: .seconds(1), deviation: .milliseconds(200))), .emptyList,
-                probability: Ratio("0.25")!, after: 2, count: 3, for: .seconds(90), carriesOut: true, alsoWaiting: true)
+                "slow",
+                match,
+                .delay(.normal(mean: .seconds(1), deviation: .milliseconds(200))),
+                .emptyList,
+                probability: Ratio("0.25")!,
+                after: 2,
+                count: 3,
+                for: .seconds(90),
+                carriesOut: true,
+                alsoWaiting: true
+            )
         )
     }
 
     static let actions: [WireAction] = [
-        .delay(.fixed(.seconds(2))), .delay(.uniform(.seconds(1)..<(.seconds(2)))),
-        .delay(.normal(mean: .seconds(1), deviation: .milliseconds(5))), .drip(bytes: 3, every: .milliseconds(10)),
-        .answer(status: 500, body: "No cluster leader", headers: [WireField("X-A", "b")]), .htmlPage(), .aclNotFound,
-        .rateLimit(perSecond: 5, .leader), .answerEarly(), .tokenDies(after: .seconds(1), .emptyList), .staleAnswer,
-        .aclFilter, .emptyList, .indexZero, .indexBack(by: 7), .dropHeaders(["X-Consul-Index"]),
-        .setHeaders([WireField("X-Consul-Lastcontact", "99")]), .truncateBody(), .truncateBody(afterBytes: 4), .cutGzip,
-        .wrongLength(by: -3), .reset(), .reset(afterBytes: 10), .emptyReply, .garbage(), .hang, .refuse,
+        .delay(.fixed(.seconds(2))),
+        .delay(.uniform(.seconds(1)..<(.seconds(2)))),
+        .delay(.normal(mean: .seconds(1), deviation: .milliseconds(5))),
+        .drip(bytes: 3, every: .milliseconds(10)),
+        .answer(status: 500, body: "No cluster leader", headers: [WireField("X-A", "b")]),
+        .htmlPage(),
+        .aclNotFound,
+        .rateLimit(perSecond: 5, .leader),
+        .answerEarly(),
+        .tokenDies(after: .seconds(1), .emptyList),
+        .staleAnswer,
+        .aclFilter,
+        .emptyList,
+        .indexZero,
+        .indexBack(by: 7),
+        .dropHeaders(["X-Consul-Index"]),
+        .setHeaders([WireField("X-Consul-Lastcontact", "99")]),
+        .truncateBody(),
+        .truncateBody(afterBytes: 4),
+        .cutGzip,
+        .wrongLength(by: -3),
+        .reset(),
+        .reset(afterBytes: 10),
+        .emptyReply,
+        .garbage(),
+        .hang,
+        .refuse,
     ]
 
-    @Test(arguments: actions) func action_roundTrips(_ action: WireAction) throws {
+    @Test(arguments: actions)
+    func action_roundTrips(_ action: WireAction) throws {
         let written = WireRule("r", .all, action)
         var json = JSONWriter()
         written.write(to: &json)
         try expectEqual(WireRule(json: json.bytes), written)
     }
 
-    @Test func everyAction_isListed() { expectEqual(Set(Self.actions.map(\.name)), Set(WireAction.names)) }
+    @Test func everyAction_isListed() {
+        expectEqual(Set(Self.actions.map(\.name)), Set(WireAction.names))
+    }
 
-    @Test(arguments: [Ratio(1, in: 3), Ratio("0.125")!, .never]) func probability_roundTrips(_ ratio: Ratio) throws {
+    @Test(arguments: [Ratio(1, in: 3), Ratio("0.125")!, .never])
+    func probability_roundTrips(_ ratio: Ratio) throws {
         var json = JSONWriter()
         WireRule("r", .all, .hang, probability: ratio).write(to: &json)
         let read = try WireRule(json: json.bytes).probability
@@ -63,31 +107,37 @@ struct WireRuleTests {
     }
 
     @Test(arguments: [
-        ("", "invalid JSON: unexpected end of JSON input"), ("[]", "body: must be an object, not a list"),
+        ("", "invalid JSON: unexpected end of JSON input"),
+        ("[]", "body: must be an object, not a list"),
         ("{}", "actions: must have at least one action"),
         (
             #"{"action": "explode"}"#,
             #"action: unknown action "explode"; the actions are "# + WireAction.names.joined(separator: ", ")
-        ), (#"{"action": "hang", "actions": ["reset"]}"#, "actions: cannot be combined with action"),
+        ),
+        (#"{"action": "hang", "actions": ["reset"]}"#, "actions: cannot be combined with action"),
         (
             #"{"action": "hang", "colour": 1}"#,
             "colour: unknown field; the fields are id, match, action, actions, probability, after, count, for, carried_out, also_waiting"
-        ), (#"{"action": "hang", "count": 1, "count": 2}"#, "count: is given twice"),
+        ),
+        (#"{"action": "hang", "count": 1, "count": 2}"#, "count: is given twice"),
         (#"{"action": "hang", "count": 0}"#, "count: must be a whole number from 1 to 1000000000, not 0"),
         (#"{"action": "hang", "count": 1.5}"#, "count: must be a whole number from 1 to 1000000000, not 1.5"),
         (
             #"{"action": "hang", "after": 99999999999999999999}"#,
             "after: must be a whole number from 0 to 1000000000, not 99999999999999999999"
-        ), (#"{"action": "hang", "for": 30}"#, #"for: must be a duration such as "30s", not 30"#),
+        ),
+        (#"{"action": "hang", "for": 30}"#, #"for: must be a duration such as "30s", not 30"#),
         (#"{"action": "hang", "for": "-1s"}"#, "for: must be from 0s to 87600h0m0s, not -1s"),
         (
             #"{"action": "hang", "probability": 1.5}"#,
             #"probability: must be from 0 to 1, as a number or as a string such as "1/50", not 1.5"#
-        ), (#"{"action": "hang", "match": {"path": 7}}"#, "match.path: must be a string or an object, not 7"),
+        ),
+        (#"{"action": "hang", "match": {"path": 7}}"#, "match.path: must be a string or an object, not 7"),
         (
             #"{"action": "hang", "match": {"query": {"index": 7}}}"#,
             "match.query.index: must be true, false or a string, not 7"
-        ), (#"{"action": {"delay": {}}}"#, "action.delay: pass either fixed, or from and to, or mean and deviation"),
+        ),
+        (#"{"action": {"delay": {}}}"#, "action.delay: pass either fixed, or from and to, or mean and deviation"),
         (#"{"action": {"delay": {"from": "2s", "to": "1s"}}}"#, "action.delay.to: must not be less than from"),
         (
             #"{"actions": [{"answer": {"status": 99}}]}"#,
@@ -104,7 +154,8 @@ struct WireRuleTests {
         (
             #"{"actions": [{"token_dies": {"as": "ghost"}}]}"#,
             #"actions[0].token_dies.as: must be one of forbidden, empty_list, not "ghost""#
-        ), (#"{"actions": ["reset", "empty_reply"]}"#, "actions[1].empty_reply: conflicts with an earlier action"),
+        ),
+        (#"{"actions": ["reset", "empty_reply"]}"#, "actions[1].empty_reply: conflicts with an earlier action"),
         (#"{"actions": ["hang", "empty_list"]}"#, "actions: hang and refuse cannot be combined with other actions"),
         (
             #"{"action": "refuse", "match": {"method": "GET"}}"#,
@@ -127,7 +178,8 @@ struct WireRuleTests {
             #"{"action": "hang", "match": {"client": "c1"}}"#,
             #"match: the client "c1" must be an IP address, with or without a port"#
         ),
-    ]) func wrongRule_isRefusedByTheNameOfItsField(_ json: String, _ reason: String) {
+    ])
+    func wrongRule_isRefusedByTheNameOfItsField(_ json: String, _ reason: String) {
         expectEqual(refusal(json), reason)
     }
 
@@ -135,7 +187,14 @@ struct WireRuleTests {
         var random = SeededRandom(seed: 1, name: "rules")
         for action in Self.actions {
             var json = JSONWriter()
-            WireRule("r", RequestMatch(path: "/v1/*"), action, probability: Ratio(1, in: 3), count: 2).write(to: &json)
+            WireRule(
+                "r",
+                RequestMatch(path: "/v1/*"),
+                action,
+                probability: Ratio(1, in: 3),
+                count: 2
+            ).write(to: &json)
+
             for _ in 0..<200 {
                 var bytes = json.bytes
                 for _ in 0...random.below(3) {

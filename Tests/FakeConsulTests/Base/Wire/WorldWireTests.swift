@@ -19,6 +19,7 @@ struct WorldWireTests {
         let start = world.now
         let id = world.submit("GET", "/v1/kv/a?raw")
         expect(world.isWaiting(id))
+
         let (response, at) = try require(world.answer(to: id, within: .seconds(5)))
         expectEqual(response.text, "one")
         expectEqual(at, start + .seconds(2))
@@ -28,7 +29,8 @@ struct WorldWireTests {
     /// When the rule ends, the query is asked anew with the client's own token.
     @Test func blockingQuery_endsInTime_ifItsACLFilterEndsBefore() throws {
         let world = try world()
-        let index = try require(world.index("/v1/catalog/nodes")), start = world.now
+        let index = try require(world.index("/v1/catalog/nodes"))
+        let start = world.now
         let rule = try world.add(WireRule("", .all, .aclFilter))
         let id = world.submit("GET", "/v1/catalog/nodes?index=\(index)&wait=16s")
         world.advance(by: .seconds(10))
@@ -56,11 +58,13 @@ struct WorldWireTests {
         try world.add(WireRule("put", RequestMatch(method: "PUT"), .answer(status: 503)))
         try world.add(WireRule("all", .all, .answer(status: 500, body: "No cluster leader")))
         expectEqual(world.send("PUT", "/v1/kv/b").status, .serviceUnavailable)
+
         let refused = world.send("GET", "/v1/kv/b")
         expectEqual(refused.status, .internalServerError)
         expectEqual(refused.text, "No cluster leader")
         expectEqual(refused.headers[.vary], "Accept-Encoding")
         expectEqual(refused.headers[.consulDefaultACLPolicy], "allow")
+
         world.remove(rule: "all")
         expectEqual(world.send("GET", "/v1/kv/b").status, .notFound)
     }
@@ -68,9 +72,14 @@ struct WorldWireTests {
     @Test func afterCountAndLifetime_boundARule() throws {
         let world = try world()
         try world.add(WireRule("", .all, .answer(status: 500), after: 2, count: 1))
-        expectEqual((0..<5).map { _ in world.send("GET", "/v1/kv/a").status.code }, [200, 200, 500, 200, 200])
+        expectEqual(
+            (0..<5).map { _ in world.send("GET", "/v1/kv/a").status.code },
+            [200, 200, 500, 200, 200]
+        )
+
         try world.add(WireRule("", .all, .answer(status: 500), for: .seconds(30)))
         expectEqual(world.send("GET", "/v1/kv/a").status.code, 500)
+
         world.advance(by: .seconds(31))
         expectEqual(world.send("GET", "/v1/kv/a").status.code, 200)
         expectEqual(world.world.wire.desk.entries.map(\.acted), [1])
@@ -82,6 +91,7 @@ struct WorldWireTests {
             try world.add(WireRule("", .all, .answer(status: 500), probability: Ratio(1, in: 4)))
             return (0..<200).map { _ in world.send("GET", "/v1/kv/a").status.code }
         }
+
         let first = try statuses()
         try expectEqual(statuses(), first)
         expect(first.filter { $0 == 500 }.count, isIn: 30...70)
@@ -90,9 +100,18 @@ struct WorldWireTests {
     @Test func brokenWrite_isCarriedOut_onlyIfTheRuleAllowsIt() throws {
         let world = try world()
         for carriesOut in [false, true] {
-            let id = try world.add(WireRule("", RequestMatch(method: "PUT"), .reset(), carriesOut: carriesOut))
+            let id = try world.add(
+                WireRule(
+                    "",
+                    RequestMatch(method: "PUT"),
+                    .reset(),
+                    carriesOut: carriesOut
+                )
+            )
+
             let request = world.submit("PUT", "/v1/kv/b", body: [0x78])
             expectEqual(world.hangUps[request], .reset)
+
             world.remove(rule: id)
             expectEqual(world.send("GET", "/v1/kv/b").status.code, carriesOut ? 200 : 404)
         }
@@ -104,6 +123,7 @@ struct WorldWireTests {
         let id = world.submit("GET", "/v1/kv/a")
         world.advance(by: .seconds(3600))
         expectNil(world.hangUps[id])
+
         world.remove(rule: rule)
         expectEqual(world.hangUps[id], .reset)
         expect(world.world.wire.isIdle)
@@ -113,8 +133,10 @@ struct WorldWireTests {
         let world = try world()
         try world.add(WireRule("", RequestMatch(agent: "node1"), .refuse, for: .seconds(5)))
         expectEqual(world.deaf[0], true)
+
         let refused = world.submit("GET", "/v1/kv/a")
         expectEqual(world.hangUps[refused], .reset)
+
         world.advance(by: .seconds(5))
         expectEqual(world.deaf[0], false)
         expectEqual(world.send("GET", "/v1/kv/a").status, .ok)
@@ -128,6 +150,7 @@ struct WorldWireTests {
         try world.add(WireRule("", .all, .rateLimit(perSecond: 2)))
         let statuses = (0..<3).map { _ in world.send("GET", "/v1/kv/a").status.code }
         expectEqual(statuses, [200, 200, 429])
+
         world.advance(by: .seconds(1))
         expectEqual(world.send("GET", "/v1/kv/a").status, .ok)
         expectEqual(world.world.wire.desk.entries[0].acted, 1)
@@ -189,20 +212,31 @@ struct WorldWireTests {
 
     /// A new rule answers a query that would wait for another minute. Each case has the seconds until then.
     @Test(arguments: [
-        (WireAction.answer(status: 500, body: "boom"), 0, 500, "boom"), (.reset(), 0, 0, ""),
-        (.staleAnswer, 3, 200, "two"), (.answerEarly(after: .seconds(2)), 2, 200, "one"),
-        (.delay(.fixed(.seconds(4))), 7, 200, "two"), (.truncateBody(afterBytes: 1), 3, 200, "t"),
-        (.aclFilter, 0, 403, "Permission denied"), (.hang, 10, 0, ""),
-    ]) func waitingQuery_isReached_onlyOnRequest(_ action: WireAction, _ seconds: Int, _ status: Int, _ body: String)
-        throws
-    {
+        (WireAction.answer(status: 500, body: "boom"), 0, 500, "boom"),
+        (.reset(), 0, 0, ""),
+        (.staleAnswer, 3, 200, "two"),
+        (.answerEarly(after: .seconds(2)), 2, 200, "one"),
+        (.delay(.fixed(.seconds(4))), 7, 200, "two"),
+        (.truncateBody(afterBytes: 1), 3, 200, "t"),
+        (.aclFilter, 0, 403, "Permission denied"),
+        (.hang, 10, 0, ""),
+    ])
+    func waitingQuery_isReached_onlyOnRequest(
+        _ action: WireAction,
+        _ seconds: Int,
+        _ status: Int,
+        _ body: String
+    ) throws {
         let world = try world()
         let index = try require(world.index("/v1/kv/a"))
         let match = RequestMatch(query: [.equal("who", "me")])
         let start = world.now
-        let ids = ["me", "other"].map { world.submit("GET", "/v1/kv/a?raw&index=\(index)&wait=60s&who=\($0)") }
+        let ids = ["me", "other"].map {
+            world.submit("GET", "/v1/kv/a?raw&index=\(index)&wait=60s&who=\($0)")
+        }
         try world.add(WireRule("default", match, action))
         expect(ids.allSatisfy(world.isWaiting))
+
         world.remove(rule: "default")
         let rule = try world.add(WireRule("", match, action, alsoWaiting: true))
         world.advance(by: .seconds(3))
@@ -225,12 +259,14 @@ struct WorldWireTests {
             let rule = try world.add(WireRule("", .all, action))
             let id = world.submit("GET", "/v1/kv/?recurse&index=\(index + 10)&wait=60s")
             expect(world.isWaiting(id))
+
             world.remove(rule: rule)
             let (answer, _) = try require(world.answer(to: id, within: .seconds(70)))
             expectEqual(answer.status, .ok)
             expect(answer.text, contains: "LockIndex")
             expect(answer.text, hasSuffix: "]")
         }
+
         expect(world.world.wire.waiting.isEmpty)
     }
 
@@ -238,14 +274,25 @@ struct WorldWireTests {
         let world = try world()
         let index = try require(world.index("/v1/kv/a"))
         try world.add(WireRule("", RequestMatch(query: [.present("hang")]), .hang, carriesOut: true))
-        try world.add(WireRule("", RequestMatch(query: [.present("drip")]), .drip(bytes: 1, every: .seconds(9))))
+        try world.add(
+            WireRule(
+                "",
+                RequestMatch(query: [.present("drip")]),
+                .drip(bytes: 1, every: .seconds(9))
+            )
+        )
+
         try world.add(WireRule("", .all, .delay(.fixed(.seconds(9)))))
         let waits = ["?hang&index=\(index)", "?drip", "?raw", "?index=\(index)"]
         let ids = waits.map { world.submit("GET", "/v1/kv/a" + $0) }
-        for id in ids { world.hangUp(id) }
+        for id in ids {
+            world.hangUp(id)
+        }
+
         expect(world.world.wire.cases.isEmpty)
         expect(world.world.cluster.parked.isEmpty)
         expect(world.world.wire.waiting.isEmpty)
+
         world.advance(by: .seconds(1000))
         expect(ids.allSatisfy(world.isWaiting))
     }
@@ -253,6 +300,7 @@ struct WorldWireTests {
     @Test func wrongRule_leavesTheWorldAsItWas() throws {
         let world = try world()
         #expect(throws: SettingError.self) { try world.add(WireRule("x", .all)) }
+
         try world.add(WireRule("x", .all, .hang))
         #expect(throws: SettingError(#"there is already a rule "x""#, field: "id")) {
             try world.add(WireRule("x", .all, .emptyList))

@@ -9,24 +9,40 @@ struct AgentLogTests {
     private static let time = Instant(nanoseconds: 1_795_514_400_001_002_003)
 
     @Test func line_hasHclogsFormat() {
-        let line = AgentLog.Line("agent", "Synced service", ["service": "web", "error": "a b", "empty": ""])
+        let line = AgentLog.Line(
+            "agent",
+            "Synced service",
+            ["service": "web", "error": "a b", "empty": ""]
+        )
+
         let entry = AgentLog.Entry(time: Self.time, level: .info, line: line)
         expectEqual(
-            entry.text, #"2026-11-24T10:00:00.001Z [INFO]  agent: Synced service: service=web error="a b" empty="""#)
+            entry.text,
+            #"2026-11-24T10:00:00.001Z [INFO]  agent: Synced service: service=web error="a b" empty="""#
+        )
         expectEqual(
             AgentLog.Entry(time: Self.time, level: .error, line: AgentLog.Line("x", "y")).text,
-            "2026-11-24T10:00:00.001Z [ERROR] x: y")
+            "2026-11-24T10:00:00.001Z [ERROR] x: y"
+        )
         expectEqual(
             String(decoding: entry.json, as: UTF8.self),
             #"{"@level":"info","@message":"Synced service","@module":"agent","#
-                + #""@timestamp":"2026-11-24T10:00:00.001002Z","empty":"","error":"a b","service":"web"}"#)
+                + #""@timestamp":"2026-11-24T10:00:00.001002Z","empty":"","error":"a b","service":"web"}"#
+        )
     }
 
     @Test func oldestEntries_areRemoved_beyond512() {
         var log = AgentLog()
         for number in 0..<600 {
-            log.append(AgentLog.Entry(time: Self.time, level: .info, line: AgentLog.Line("a", String(number))))
+            log.append(
+                AgentLog.Entry(
+                    time: Self.time,
+                    level: .info,
+                    line: AgentLog.Line("a", String(number))
+                )
+            )
         }
+
         expectEqual(log.count, 600)
         expectEqual(log.entries(from: 0).first?.line.message, "88")
         expectEqual(log.entries(from: 598).map(\.line.message), ["598", "599"])

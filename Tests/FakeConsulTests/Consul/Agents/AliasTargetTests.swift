@@ -9,11 +9,16 @@ import Testing
 struct AliasTargetTests {
     private let world: TestWorld
 
-    init() throws { world = try TestWorld() }
+    init() throws {
+        world = try TestWorld()
+    }
 
     /// Registers a service with the alias check `alias`.
     private func registerAlias(_ target: String) {
-        world.write("/v1/agent/service/register", #"{"Name":"front","Check":{"CheckID":"alias",\#(target)}}"#)
+        world.write(
+            "/v1/agent/service/register",
+            #"{"Name":"front","Check":{"CheckID":"alias",\#(target)}}"#
+        )
     }
 
     private func state(after seconds: Int) throws -> String {
@@ -22,7 +27,8 @@ struct AliasTargetTests {
         return check.text("Status") + ": " + check.text("Output")
     }
 
-    @Test(arguments: ["", "db"]) func aliasOfAMissingNode_passes(_ service: String) throws {
+    @Test(arguments: ["", "db"])
+    func aliasOfAMissingNode_passes(_ service: String) throws {
         registerAlias(#""AliasNode":"gone","AliasService":"\#(service)""#)
         expectEqual(try state(after: 2), "passing: No checks found.")
         expectEqual(try state(after: 70), "passing: No checks found.")
@@ -37,18 +43,31 @@ struct AliasTargetTests {
     }
 
     @Test func remoteServiceWithoutChecks_isNoticedAfterAMinute_andOnlyByItsExactID() throws {
-        world.write("/v1/catalog/register", #"{"Node":"n","Address":"10.0.0.2","Service":{"Service":"DB"}}"#)
+        world.write(
+            "/v1/catalog/register",
+            #"{"Node":"n","Address":"10.0.0.2","Service":{"Service":"DB"}}"#
+        )
+
         registerAlias(#""AliasNode":"n","AliasService":"db""#)
         expectEqual(try state(after: 70), "critical: Service db could not be found on node n")
-        world.write("/v1/catalog/register", #"{"Node":"n","Address":"10.0.0.2","Service":{"Service":"db"}}"#)
+
+        world.write(
+            "/v1/catalog/register",
+            #"{"Node":"n","Address":"10.0.0.2","Service":{"Service":"db"}}"#
+        )
         try expect(state(after: 2), hasPrefix: "critical")
         expectEqual(try state(after: 65), "passing: No checks found.")
     }
 
     @Test func aliasOfADeregisteredLocalService_passesForAMinute() throws {
-        world.write("/v1/agent/service/register", #"{"Name":"db","Check":{"TTL":"1h","Status":"passing"}}"#)
+        world.write(
+            "/v1/agent/service/register",
+            #"{"Name":"db","Check":{"TTL":"1h","Status":"passing"}}"#
+        )
+
         registerAlias(#""AliasService":"db""#)
         expectEqual(try state(after: 5), "passing: All checks passing.")
+
         world.write("/v1/agent/service/deregister/db")
         expectEqual(try state(after: 2), "passing: No checks found.")
         expectEqual(try state(after: 10), "passing: No checks found.")

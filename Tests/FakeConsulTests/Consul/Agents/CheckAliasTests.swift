@@ -6,9 +6,12 @@ import Testing
 @testable import FakeConsul
 
 struct CheckAliasTests {
-    private static func check(_ id: String, service: String, _ status: HealthStatus, _ output: String = "")
-        -> HealthCheck
-    {
+    private static func check(
+        _ id: String,
+        service: String,
+        _ status: HealthStatus,
+        _ output: String = ""
+    ) -> HealthCheck {
         var check = HealthCheck(node: "n", id: id)
         check.name = "check " + id
         check.serviceID = service
@@ -23,7 +26,8 @@ struct CheckAliasTests {
 
     @Test func alias_hasTheStatusOfTheWorstCheck() {
         let checks = [
-            Self.check("a", service: "db", .warning, "slow"), Self.check("b", service: "db", .critical, "boom"),
+            Self.check("a", service: "db", .warning, "slow"),
+            Self.check("b", service: "db", .critical, "boom"),
             Self.check("c", service: "db", .passing),
         ]
         expect(Self.evaluate(checks) == (.critical, #"Aliased check "check b" failing: boom"#))
@@ -43,6 +47,8 @@ struct CheckAliasTests {
     @Test func longOutput_isTruncated() {
         let long = String(repeating: "x", count: 10_000)
         expectEqual(
-            Self.evaluate([Self.check("b", service: "db", .critical, long)]).1.utf8.count, CheckAlias.outputMaxSize)
+            Self.evaluate([Self.check("b", service: "db", .critical, long)]).1.utf8.count,
+            CheckAlias.outputMaxSize
+        )
     }
 }

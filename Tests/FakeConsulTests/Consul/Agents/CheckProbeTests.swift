@@ -13,17 +13,22 @@ struct CheckProbeTests {
 
     @Test func probeRequest_hasTheSettingsOfTheDefinition() throws {
         let http = try require(
-            Self.request(#"{"HTTP":"http://h/","Interval":"1s","Header":{"B":["2"],"A":["1"]},"Timeout":"3s"}"#))
+            Self.request(#"{"HTTP":"http://h/","Interval":"1s","Header":{"B":["2"],"A":["1"]},"Timeout":"3s"}"#)
+        )
         expectEqual(http.timeout, .seconds(3))
         expectEqual(http.outputMaxSize, 10)
+
         guard case .http(let probe) = http.kind else { throw Mismatch("no HTTP probe") }
+
         expectEqual(probe.url, "http://h/")
         expectEqual(probe.headers.map(\.name), ["A", "B"])
         try expectEqual(Self.request(#"{"TCP":"h:1","Interval":"1s"}"#)?.kind, .tcp(address: "h:1"))
         try expectEqual(Self.request(#"{"UDP":"h:1","Interval":"1s"}"#)?.kind, .udp(address: "h:1"))
         try expectEqual(Self.request(#"{"GRPC":"h:1/s","Interval":"1s"}"#)?.kind, .grpc(target: "h:1/s"))
         try expectEqual(
-            Self.request(#"{"H2PING":"h:1","Interval":"1s"}"#)?.kind, .h2Ping(address: "h:1", tls: ProbeTLS()))
+            Self.request(#"{"H2PING":"h:1","Interval":"1s"}"#)?.kind,
+            .h2Ping(address: "h:1", tls: ProbeTLS())
+        )
         try expectEqual(Self.request(#"{"Args":["x"],"Interval":"1s"}"#)?.kind, .script(arguments: ["x"]))
     }
 
@@ -39,10 +44,13 @@ struct CheckProbeTests {
         let first = probes.begin(for: purpose)
         let found = probes.end(first)
         expectEqual(found, purpose)
+
         let second = probes.begin(for: purpose)
         expectNotEqual(second, first)
+
         let cancelled = probes.cancel(for: purpose)
         expectEqual(cancelled, second)
+
         let late = probes.end(second)
         expectNil(late)
         expectEqual(probes.count, 0)

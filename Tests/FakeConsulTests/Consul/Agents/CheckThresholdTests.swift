@@ -6,7 +6,11 @@ import Testing
 @testable import FakeConsul
 
 struct CheckThresholdTests {
-    private static func threshold(success: Int = 0, warning: Int = 0, critical: Int = 0) -> CheckThreshold {
+    private static func threshold(
+        success: Int = 0,
+        warning: Int = 0,
+        critical: Int = 0
+    ) -> CheckThreshold {
         var type = CheckType()
         type.successBeforePassing = success
         type.failuresBeforeWarning = warning

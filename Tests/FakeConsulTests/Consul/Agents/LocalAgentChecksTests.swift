@@ -24,12 +24,17 @@ struct LocalAgentChecksTests {
         try harness.request { try $0.updateTTL(check: "c", status: .passing, output: "fine", at: $1) }
         harness.advance(by: .seconds(9))
         expectEqual(harness.status("c"), "passing")
+
         try harness.request { try $0.updateTTL(check: "c", status: .warning, output: "hm", at: $1) }
         harness.advance(by: .seconds(9))
         expectEqual(harness.status("c"), "warning")
+
         harness.advance(by: .seconds(1))
         expectEqual(harness.status("c"), "critical")
-        expectEqual(harness.agent.state.check("c")?.output, "TTL expired (last output before timeout follows): hm")
+        expectEqual(
+            harness.agent.state.check("c")?.output,
+            "TTL expired (last output before timeout follows): hm"
+        )
     }
 
     @Test func ttlOutput_isTruncated() throws {
@@ -49,10 +54,13 @@ struct LocalAgentChecksTests {
         try register("c", #"{"TCP":"x:1","Interval":"10s"}"#)
         harness.advance(by: .seconds(10))
         expectEqual(harness.probes.count, 1)
+
         harness.advance(by: .seconds(100))
         expectEqual(harness.probes.count, 1)
+
         harness.probed("c", .passing, "up")
         expectEqual(harness.status("c"), "passing")
+
         harness.advance(by: .seconds(10))
         expectEqual(harness.probes.count, 2)
     }
@@ -71,10 +79,13 @@ struct LocalAgentChecksTests {
         try register("c", #"{"TCP":"x:1","Interval":"1s"}"#)
         harness.probed("c", .passing)
         expectEqual(harness.status("c"), "passing")
+
         harness.advance(by: .seconds(10))
         expectEqual(harness.agent.state.check("c")?.output, "TTL expired")
+
         try harness.request { try $0.updateTTL(check: "c", status: .warning, output: "", at: $1) }
         expectEqual(harness.status("c"), "warning")
+
         harness.request { agent, _ in agent.remove(check: "c") }
         expect(harness.agent.runners.isEmpty)
     }
@@ -88,8 +99,10 @@ struct LocalAgentChecksTests {
         (
             #"{"Args":["x"],"Interval":"1s"}"#,
             "Scripts are disabled on this agent from remote calls; to enable, configure 'enable_script_checks' to true"
-        ), (#"{"OSService":"x","Interval":"1s"}"#, "not implemented"),
-    ]) func forbiddenKinds_areRefused(json: String, message: String) {
+        ),
+        (#"{"OSService":"x","Interval":"1s"}"#, "not implemented"),
+    ])
+    func forbiddenKinds_areRefused(json: String, message: String) {
         #expect(throws: ConsulError.internal(message)) { try register("c", json) }
         expect(harness.agent.state.allChecks.isEmpty)
     }
@@ -100,13 +113,17 @@ struct LocalAgentChecksTests {
             let registration = ServiceRegistration(service: NodeService(id: name, name: name))
             try harness.request { try $0.add(registration, at: $1) }
         }
+
         try register("alias", #"{"AliasService":"db"}"#, service: "front")
         harness.advance(by: .zero)
         expectEqual(harness.status("alias"), "passing")
+
         try register("db", #"{"TTL":"1h"}"#, service: "db")
         expectEqual(harness.status("alias"), "critical")
+
         try harness.request { try $0.updateTTL(check: "db", status: .passing, output: "", at: $1) }
         expectEqual(harness.status("alias"), "passing")
+
         harness.request { agent, _ in agent.remove(service: "db") }
         harness.advance(by: .seconds(60))
         expectEqual(harness.agent.state.check("alias")?.output, "Service db could not be found on node ")
@@ -116,7 +133,10 @@ struct LocalAgentChecksTests {
         let circle = LocalHarness { $0.checks.updateInterval = .zero }
         circle.start()
         let registration = ServiceRegistration(
-            service: NodeService(id: "a", name: "a"), checks: [try CheckTypeTests.decode(#"{"AliasService":"a"}"#)])
+            service: NodeService(id: "a", name: "a"),
+            checks: [try CheckTypeTests.decode(#"{"AliasService":"a"}"#)]
+        )
+
         try circle.request { try $0.add(registration, at: $1) }
         circle.advance(by: .seconds(1))
         expectEqual(circle.status("service:a"), "critical")
@@ -126,11 +146,16 @@ struct LocalAgentChecksTests {
         harness.start()
         let registration = ServiceRegistration(
             service: NodeService(id: "web", name: "web"),
-            checks: [try CheckTypeTests.decode(#"{"TTL":"1h","DeregisterCriticalServiceAfter":"5s"}"#)])
+            checks: [try CheckTypeTests.decode(#"{"TTL":"1h","DeregisterCriticalServiceAfter":"5s"}"#)]
+        )
+
         try harness.request { try $0.add(registration, at: $1) }
-        try harness.request { try $0.updateTTL(check: "service:web", status: .critical, output: "x", at: $1) }
+        try harness.request {
+            try $0.updateTTL(check: "service:web", status: .critical, output: "x", at: $1)
+        }
         harness.advance(by: .seconds(59))
         expect(harness.agent.state.service("web") != nil)
+
         harness.advance(by: .seconds(32))
         expectNil(harness.agent.state.service("web"))
         expectEqual(harness.writes.last?.target, .removedService("web"))
@@ -142,9 +167,12 @@ struct LocalAgentChecksTests {
         expectEqual(check.status, .critical)
         expectEqual(
             check.notes,
-            "Maintenance mode is enabled for this node, but no reason was provided. This is a default message.")
+            "Maintenance mode is enabled for this node, but no reason was provided. This is a default message."
+        )
+
         harness.perform { $0.setMaintenance(true, reason: "again", at: $1) }
         expectEqual(harness.agent.state.check("_node_maintenance")?.notes, check.notes)
+
         harness.perform { $0.setMaintenance(false, at: $1) }
         expect(harness.agent.state.allChecks.isEmpty)
     }

@@ -10,7 +10,9 @@ struct LocalAgentTests {
 
     private static func registration(_ id: String, _ checks: String...) throws -> ServiceRegistration {
         ServiceRegistration(
-            service: NodeService(id: id, name: id), checks: try checks.map { try CheckTypeTests.decode($0) })
+            service: NodeService(id: id, name: id),
+            checks: try checks.map { try CheckTypeTests.decode($0) }
+        )
     }
 
     @Test func start_writesTheNode_thenServicesWithTheirChecks_thenChecks() throws {
@@ -18,9 +20,13 @@ struct LocalAgentTests {
             try agent.add(try Self.registration("web", #"{"TTL":"1h"}"#), at: now)
             var check = HealthCheck(node: "node1", id: "mem")
             check.name = "mem"
-            try agent.add(CheckRegistration(check: check, type: try CheckTypeTests.decode(#"{"TTL":"1h"}"#)), at: now)
+            try agent.add(
+                CheckRegistration(check: check, type: try CheckTypeTests.decode(#"{"TTL":"1h"}"#)),
+                at: now
+            )
         }
         expect(harness.writes.isEmpty)
+
         harness.start()
         expectEqual(harness.writes.map(\.target), [.node, .service("web"), .check("mem")])
         expectEqual(harness.writes[1].checks.map(\.id), ["service:web"])
@@ -45,6 +51,7 @@ struct LocalAgentTests {
         expect(harness.agent.syncs.isDone(ticket))
         expectEqual(harness.agent.state.services["web"]?.isInSync, false)
         expect(harness.logged, contains: "Syncing service failed.")
+
         harness.failure = nil
         harness.perform { $0.serverCameUp(at: $1) }
         harness.advance(by: .seconds(3))
@@ -53,13 +60,17 @@ struct LocalAgentTests {
 
     @Test func checksAndRequests_wait_whileASyncIsUnderWay() throws {
         harness.start()
-        try harness.request { try $0.add(try Self.registration("web", #"{"TTL":"10s","Status":"passing"}"#), at: $1) }
+        try harness.request {
+            try $0.add(try Self.registration("web", #"{"TTL":"10s","Status":"passing"}"#), at: $1)
+        }
         harness.holdsWrites = true
         let ticket = try harness.request { try $0.add(try Self.registration("db"), at: $1) }
         expect(harness.agent.isHeld)
+
         harness.advance(by: .seconds(20))
         expectEqual(harness.status("service:web"), "passing")
         expect(!harness.agent.syncs.isDone(ticket))
+
         harness.release()
         expect(harness.agent.syncs.isDone(ticket))
         expectEqual(harness.status("service:web"), "critical")
@@ -68,7 +79,11 @@ struct LocalAgentTests {
 
     @Test func fullSync_removesUnknownServices_withinTwoMinutes() {
         harness.start()
-        harness.catalog = CatalogNodeView(node: harness.agent.node, services: [NodeService(id: "foreign", name: "f")])
+        harness.catalog = CatalogNodeView(
+            node: harness.agent.node,
+            services: [NodeService(id: "foreign", name: "f")]
+        )
+
         harness.advance(by: .seconds(120))
         expect(harness.writes.contains { $0.target == .removedService("foreign") })
     }
@@ -77,7 +92,10 @@ struct LocalAgentTests {
         harness.start()
         #expect(throws: ConsulError.self) {
             try harness.perform {
-                try $0.add(try Self.registration("web", #"{"TTL":"1h"}"#, #"{"Args":["x"],"Interval":"1s"}"#), at: $1)
+                try $0.add(
+                    try Self.registration("web", #"{"TTL":"1h"}"#, #"{"Args":["x"],"Interval":"1s"}"#),
+                    at: $1
+                )
             }
         }
         expect(harness.agent.state.allServices.isEmpty)
@@ -89,13 +107,21 @@ struct LocalAgentTests {
         harness.start()
         try harness.request {
             try $0.add(
-                try Self.registration("web", #"{"CheckID":"a","TTL":"1h"}"#, #"{"CheckID":"b","TTL":"1h"}"#), at: $1)
+                try Self.registration(
+                    "web",
+                    #"{"CheckID":"a","TTL":"1h"}"#,
+                    #"{"CheckID":"b","TTL":"1h"}"#
+                ),
+                at: $1
+            )
         }
+
         try harness.request { try $0.updateTTL(check: "a", status: .passing, output: "fine", at: $1) }
         var again = try Self.registration("web", #"{"CheckID":"a","TTL":"1h"}"#)
         try harness.request { try $0.add(again, at: $1) }
         expectEqual(harness.status("a"), "passing")
         expectEqual(harness.status("b"), "critical")
+
         again.replacesExistingChecks = true
         try harness.request { try $0.add(again, at: $1) }
         expectNil(harness.status("b"))
@@ -107,7 +133,11 @@ struct LocalAgentTests {
         registration.service.port = 80
         try harness.perform { try $0.add(registration, at: $1) }
         let tagged = ServiceAddress(address: "10.0.0.1", port: 80)
-        expectEqual(harness.agent.state.service("web")?.taggedAddresses, ["lan_ipv4": tagged, "wan_ipv4": tagged])
+        expectEqual(
+            harness.agent.state.service("web")?.taggedAddresses,
+            ["lan_ipv4": tagged, "wan_ipv4": tagged]
+        )
+
         registration.service.taggedAddresses = ["lan_ipv6": tagged]
         #expect(throws: ConsulError.internal(#"Service tagged address "lan_ipv6" must be a valid ipv6 address"#)) {
             try harness.perform { try $0.add(registration, at: $1) }
@@ -117,17 +147,24 @@ struct LocalAgentTests {
     @Test func sidecars_getPortsAndChecks_andAreRemovedWithTheirService() throws {
         harness.start()
         try harness.request { try $0.add(try Self.registration("web"), at: $1) }
+
         for name in ["web", "db"] {
             var sidecar = ServiceRegistration(
-                service: NodeService(id: "\(name)-sidecar-proxy", name: "\(name)-sidecar-proxy"))
+                service: NodeService(id: "\(name)-sidecar-proxy", name: "\(name)-sidecar-proxy")
+            )
             sidecar.service.kind = .connectProxy
             sidecar.service.proxy.localServiceAddress = "127.0.0.1"
             sidecar.isSidecar = true
             try harness.request { try $0.add(sidecar, at: $1) }
         }
+
         expectEqual(harness.agent.state.allServices.map(\.port), [21001, 0, 21000])
-        expectEqual(harness.agent.state.check("service:web-sidecar-proxy:1")?.name, "Connect Sidecar Listening")
+        expectEqual(
+            harness.agent.state.check("service:web-sidecar-proxy:1")?.name,
+            "Connect Sidecar Listening"
+        )
         expectEqual(harness.agent.state.check("service:web-sidecar-proxy:2")?.type, "alias")
+
         harness.request { agent, _ in agent.remove(service: "web") }
         expectEqual(harness.agent.state.allServices.map(\.id), ["db-sidecar-proxy"])
     }

@@ -8,8 +8,13 @@ import Testing
 struct LocalAntiEntropyTests {
     private var antiEntropy = LocalAntiEntropy(random: SeededRandom(seed: 1))
 
-    private static func delay(_ actions: [LocalAntiEntropy.Action], of timer: LocalAntiEntropy.Timer) -> Duration? {
-        for case .schedule(timer, let delay) in actions { return delay }
+    private static func delay(
+        _ actions: [LocalAntiEntropy.Action],
+        of timer: LocalAntiEntropy.Timer
+    ) -> Duration? {
+        for case .schedule(timer, let delay) in actions {
+            return delay
+        }
         return nil
     }
 
@@ -25,14 +30,19 @@ struct LocalAntiEntropyTests {
         _ = antiEntropy.start()
         let actions1 = antiEntropy.changed()
         expect(actions1.isEmpty)
+
         let actions2 = antiEntropy.finished(inFull: true, successfully: true)
         expectEqual(actions2, [.syncChanges])
+
         let actions3 = antiEntropy.changed()
         expect(actions3.isEmpty)
+
         let actions4 = antiEntropy.finished(inFull: false, successfully: true)
         expectEqual(actions4, [.syncChanges])
+
         let actions5 = antiEntropy.finished(inFull: false, successfully: false)
         expect(actions5.isEmpty)
+
         let actions6 = antiEntropy.changed()
         expectEqual(actions6, [.syncChanges])
     }
@@ -43,8 +53,10 @@ struct LocalAntiEntropyTests {
         let retry = try require(Self.delay(failed, of: .retry))
         expectAtLeast(retry, .seconds(15))
         expectLessThan(retry, .seconds(30))
+
         let actions7 = antiEntropy.changed()
         expect(actions7.isEmpty)
+
         let actions8 = antiEntropy.fired(.retry)
         expect(actions8.contains(.syncInFull))
     }
@@ -55,8 +67,10 @@ struct LocalAntiEntropyTests {
         let cameUp = antiEntropy.serverCameUp()
         let wait = try require(Self.delay(cameUp, of: .serverUp))
         expectLessThan(wait, .seconds(3))
+
         let actions9 = antiEntropy.fired(.retry)
         expect(actions9.isEmpty)
+
         let actions10 = antiEntropy.fired(.serverUp)
         expect(actions10.contains(.syncInFull))
     }
@@ -66,13 +80,16 @@ struct LocalAntiEntropyTests {
         _ = antiEntropy.finished(inFull: true, successfully: true)
         let actions = antiEntropy.restart(after: .seconds(1))
         expectEqual(actions, [.schedule(.serverUp, after: .seconds(1))])
+
         let changed = antiEntropy.changed()
         expect(changed.isEmpty)
+
         let fired = antiEntropy.fired(.serverUp)
         expect(fired.contains(.syncInFull))
     }
 
-    @Test(arguments: [(1, 1), (128, 1), (129, 2), (256, 2), (257, 3), (8192, 7)]) func scale_growsWithEachDoubling(
-        nodes: Int, factor: Int
-    ) { expectEqual(LocalAntiEntropy.scale(nodes: nodes), factor) }
+    @Test(arguments: [(1, 1), (128, 1), (129, 2), (256, 2), (257, 3), (8192, 7)])
+    func scale_growsWithEachDoubling(nodes: Int, factor: Int) {
+        expectEqual(LocalAntiEntropy.scale(nodes: nodes), factor)
+    }
 }

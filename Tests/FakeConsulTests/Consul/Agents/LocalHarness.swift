@@ -24,10 +24,15 @@ final class LocalHarness {
         var settings = LocalSettings()
         change(&settings)
         agent = LocalAgent(
-            node: Node(id: "i", name: "node1", address: "127.0.0.1"), settings: settings, random: SeededRandom(seed: 1))
+            node: Node(id: "i", name: "node1", address: "127.0.0.1"),
+            settings: settings,
+            random: SeededRandom(seed: 1)
+        )
     }
 
-    func start() { perform { $0.start(at: $1) } }
+    func start() {
+        perform { $0.start(at: $1) }
+    }
 
     func perform(_ body: (inout LocalAgent, Instant) throws -> Void) rethrows {
         defer { carryOut() }
@@ -35,7 +40,8 @@ final class LocalHarness {
     }
 
     /// Changes something as a request does, and says whether its sync is through.
-    @discardableResult func request(_ body: (inout LocalAgent, Instant) throws -> Void) rethrows -> UInt64 {
+    @discardableResult
+    func request(_ body: (inout LocalAgent, Instant) throws -> Void) rethrows -> UInt64 {
         var ticket: UInt64 = 0
         try perform {
             try body(&$0, $1)
@@ -46,11 +52,14 @@ final class LocalHarness {
 
     func advance(by duration: Duration) {
         let end = now + duration
-        while let next = timers.min(by: { ($0.value, "\($0.key)") < ($1.value, "\($1.key)") }), next.value <= end {
+        while let next = timers.min(by: { ($0.value, "\($0.key)") < ($1.value, "\($1.key)") }),
+            next.value <= end
+        {
             timers[next.key] = nil
             now = max(now, next.value)
             perform { $0.receive(.timer(next.key), at: $1) }
         }
+
         now = end
     }
 
@@ -63,33 +72,52 @@ final class LocalHarness {
         holdsWrites = false
         let writes = held
         held = []
-        for write in writes { finish(write) }
+        for write in writes {
+            finish(write)
+        }
     }
 
-    func status(_ id: String) -> String? { agent.state.check(id)?.status.name }
+    func status(_ id: String) -> String? {
+        agent.state.check(id)?.status.name
+    }
 
     private func carryOut() {
         while true {
             let effects = agent.takeEffects()
-            if effects.isEmpty { return }
-            for effect in effects { carryOut(effect) }
+            if effects.isEmpty {
+                return
+            }
+
+            for effect in effects {
+                carryOut(effect)
+            }
         }
     }
 
     private func carryOut(_ effect: LocalEffect) {
         switch effect {
-        case .schedule(let timer, let deadline): timers[timer] = deadline
-        case .cancel(let timer): timers[timer] = nil
+        case .schedule(let timer, let deadline):
+            timers[timer] = deadline
+        case .cancel(let timer):
+            timers[timer] = nil
         case .write(let write):
             writes.append(write)
-            if holdsWrites { held.append(write) } else { finish(write) }
+            if holdsWrites {
+                held.append(write)
+            } else {
+                finish(write)
+            }
         case .readCatalog:
             let error = failure.map { ConsulError.internal($0) }
             agent.receive(.readCatalog(error.map { .failure($0) } ?? .success(catalog)), at: now)
-        case .probe(let run, _): probes.append(run)
-        case .file(let file): files.append(file)
-        case .log(_, let line): lines.append(line)
-        case .readAlias, .readServiceConfig, .cancelProbe, .touch: break
+        case .probe(let run, _):
+            probes.append(run)
+        case .file(let file):
+            files.append(file)
+        case .log(_, let line):
+            lines.append(line)
+        case .readAlias, .readServiceConfig, .cancelProbe, .touch:
+            break
         }
     }
 

@@ -10,11 +10,16 @@ struct LocalPersistenceTests {
         let before = LocalHarness { $0.dataDirectory = "/data" }
         before.start()
         var registration = ServiceRegistration(
-            service: NodeService(id: "web", name: "web"), checks: [try CheckTypeTests.decode(#"{"TTL":"1h"}"#)])
+            service: NodeService(id: "web", name: "web"),
+            checks: [try CheckTypeTests.decode(#"{"TTL":"1h"}"#)]
+        )
+
         registration.token = "secret"
         registration.service.tags = ["t"]
         try before.request { try $0.add(registration, at: $1) }
-        try before.request { try $0.updateTTL(check: "service:web", status: .passing, output: "fine", at: $1) }
+        try before.request {
+            try $0.updateTTL(check: "service:web", status: .passing, output: "fine", at: $1)
+        }
 
         let after = LocalHarness { $0.dataDirectory = "/data" }
         after.perform { $0.load(Self.files(before.files), at: $1) }
@@ -26,12 +31,23 @@ struct LocalPersistenceTests {
     }
 
     @Test(arguments: [(ConsulRelease.v1_22, true), (.v2_0, false)])
-    func sidecarWithOwnChecks_getsTheDefaultOnes_inARestart(release: ConsulRelease, getsThem: Bool) throws {
-        let before = LocalHarness { ($0.dataDirectory, $0.release) = ("/data", release) }
+    func sidecarWithOwnChecks_getsTheDefaultOnes_inARestart(
+        release: ConsulRelease,
+        getsThem: Bool
+    ) throws {
+        let before = LocalHarness {
+            $0.dataDirectory = "/data"
+            $0.release = release
+        }
+
         var sidecar = ServiceRegistration(service: NodeService(id: "p", name: "p"), isSidecar: true)
         sidecar.checks = [try CheckTypeTests.decode(#"{"TTL":"1h"}"#)]
         try before.request { [sidecar] in try $0.add(sidecar, at: $1) }
-        let after = LocalHarness { ($0.dataDirectory, $0.release) = ("/data", release) }
+        let after = LocalHarness {
+            $0.dataDirectory = "/data"
+            $0.release = release
+        }
+
         after.perform { $0.load(Self.files(before.files), at: $1) }
         expectEqual(after.agent.state.checks(ofService: "p").count, getsThem ? 3 : 1)
     }
@@ -53,8 +69,12 @@ struct LocalPersistenceTests {
         var check = HealthCheck(node: "node1", id: "c")
         check.name = "c"
         try before.request {
-            try $0.add(CheckRegistration(check: check, type: try CheckTypeTests.decode(#"{"TTL":"10s"}"#)), at: $1)
+            try $0.add(
+                CheckRegistration(check: check, type: try CheckTypeTests.decode(#"{"TTL":"10s"}"#)),
+                at: $1
+            )
         }
+
         try before.request { try $0.updateTTL(check: "c", status: .passing, output: "", at: $1) }
         let after = LocalHarness { $0.dataDirectory = "/data" }
         after.advance(by: .seconds(11))
@@ -67,8 +87,12 @@ struct LocalPersistenceTests {
         var service = NodeService(id: "web", name: "web")
         service.port = 1
         try harness.perform { [service] in
-            try $0.add(ServiceRegistration(service: service, isLocallyDefined: true, isPersistent: false), at: $1)
+            try $0.add(
+                ServiceRegistration(service: service, isLocallyDefined: true, isPersistent: false),
+                at: $1
+            )
         }
+
         var files = LocalFiles()
         files[.services]["a"] = Array("{".utf8)
         files[.services]["b"] = Array(#"{"Service":{"ID":"web","Service":"web","Port":2}}"#.utf8)
@@ -76,23 +100,33 @@ struct LocalPersistenceTests {
         harness.perform { $0.load(files, at: $1) }
         expectEqual(harness.agent.state.service("web")?.port, 1)
         expectEqual(harness.files, [.remove(.services, id: "web")])
+
         let decoding = harness.lines.filter { $0.message.hasPrefix("Failed decoding") }
         expectEqual(
             decoding.map { $0.values.map(\.text) },
-            [["/data/services/a", "unexpected end of JSON input"], ["/data/checks/c", "persistedCheck is empty"]])
+            [
+                ["/data/services/a", "unexpected end of JSON input"],
+                ["/data/checks/c", "persistedCheck is empty"],
+            ]
+        )
     }
 
     /// For the agent's next simulated process.
     @Test func files_areWritten_withoutADataDirectory() throws {
         let harness = LocalHarness()
-        try harness.request { try $0.add(ServiceRegistration(service: NodeService(id: "web", name: "web")), at: $1) }
+        try harness.request {
+            try $0.add(ServiceRegistration(service: NodeService(id: "web", name: "web")), at: $1)
+        }
         expectEqual(harness.files.count, 1)
     }
 
     // MARK: Reloading
 
     /// Registers over the API, then reloads with what was written.
-    private func reload(_ harness: LocalHarness, _ change: (inout LocalAgent, Instant) throws -> Void) throws {
+    private func reload(
+        _ harness: LocalHarness,
+        _ change: (inout LocalAgent, Instant) throws -> Void
+    ) throws {
         try harness.request(change)
         let files = Self.files(harness.files)
         var configuration = try load(["-dev"]).configuration
@@ -103,7 +137,11 @@ struct LocalPersistenceTests {
 
     private static func register(_ agent: inout LocalAgent, at now: Instant) throws {
         let check = try CheckTypeTests.decode(#"{"TTL":"1h"}"#)
-        try agent.add(ServiceRegistration(service: NodeService(id: "web", name: "web"), checks: [check]), at: now)
+        try agent.add(
+            ServiceRegistration(service: NodeService(id: "web", name: "web"), checks: [check]),
+            at: now
+        )
+
         try agent.updateTTL(check: "service:web", status: .warning, output: "slow", at: now)
         agent.setMaintenance(true, at: now)
     }
@@ -115,7 +153,15 @@ struct LocalPersistenceTests {
         expectEqual(harness.status("service:web"), "warning")
         expectEqual(harness.agent.state.check("service:web")?.output, "slow")
         expectEqual(harness.status(HealthCheck.nodeMaintenanceID), "critical")
-        expect(!harness.files.contains { if case .remove = $0 { true } else { false } })
+        expect(
+            !harness.files.contains {
+                if case .remove = $0 {
+                    true
+                } else {
+                    false
+                }
+            }
+        )
     }
 
     @Test func reload_removesAPIRegistrations_withoutADataDirectory() throws {
@@ -128,7 +174,9 @@ struct LocalPersistenceTests {
 
     private static func files(_ written: [LocalFile]) -> LocalFiles {
         var files = LocalFiles()
-        for file in written { files.carryOut(file) }
+        for file in written {
+            files.carryOut(file)
+        }
         return files
     }
 }

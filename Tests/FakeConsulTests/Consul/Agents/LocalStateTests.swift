@@ -15,7 +15,11 @@ struct LocalStateTests {
         return service
     }
 
-    private static func check(_ id: String, service: String = "", _ status: HealthStatus = .passing) -> HealthCheck {
+    private static func check(
+        _ id: String,
+        service: String = "",
+        _ status: HealthStatus = .passing
+    ) -> HealthCheck {
         var check = HealthCheck(node: "n", id: id)
         check.serviceID = service
         check.status = status
@@ -28,6 +32,7 @@ struct LocalStateTests {
         expect(wasThere)
         expectNil(state.service("web"))
         expectEqual(state.services["web"]?.isDeleted, true)
+
         let isStillThere = state.removeService("web")
         expect(!isStillThere)
     }
@@ -35,16 +40,21 @@ struct LocalStateTests {
     @Test mutating func check_needsItsService() {
         expectEqual(
             state.add(Self.check("c", service: "web"), token: "", isLocallyDefined: false),
-            #"Check ID "c" refers to non-existent service ID "web""#)
+            #"Check ID "c" refers to non-existent service ID "web""#
+        )
         state.add(Self.service("web"), token: "", isLocallyDefined: false, isSidecar: false)
         expectNil(state.add(Self.check("c", service: "web"), token: "", isLocallyDefined: false))
     }
 
     @Test mutating func check_thatMovesToAnotherService_belongsToThatOne() {
-        for id in ["web", "db"] { state.add(Self.service(id), token: "", isLocallyDefined: false, isSidecar: false) }
+        for id in ["web", "db"] {
+            state.add(Self.service(id), token: "", isLocallyDefined: false, isSidecar: false)
+        }
+
         for (id, service) in [("b", "web"), ("a", "web"), ("b", "db")] {
             _ = state.add(Self.check(id, service: service), token: "", isLocallyDefined: false)
         }
+
         expectEqual(["web", "db"].map { state.checks(ofService: $0).map(\.id) }, [["a"], ["b"]])
         state.removeCheck("a")
         state.pruneService("web")
@@ -61,9 +71,11 @@ struct LocalStateTests {
         expectEqual(signals1, [.syncDeferred(check: "c")])
         expectEqual(state.checks["c"]?.isInSync, true)
         expectEqual(state.check("c")?.output, "x")
+
         state.update(check: "c", status: .passing, output: "y", at: now)
         let signals2 = state.takeSignals()
         expect(signals2.isEmpty)
+
         state.deferredSyncDue(check: "c")
         let signals3 = state.takeSignals()
         expectEqual(signals3, [.syncWanted])
@@ -73,9 +85,11 @@ struct LocalStateTests {
     @Test mutating func criticalSince_isTheFirstMoment() {
         _ = state.add(Self.check("c", .critical), token: "", isLocallyDefined: false)
         expectNil(state.checks["c"]?.criticalSince)
+
         state.update(check: "c", status: .critical, output: "", at: now)
         state.update(check: "c", status: .critical, output: "again", at: now + .seconds(5))
         expectEqual(state.checks["c"]?.criticalSince, now)
+
         state.update(check: "c", status: .warning, output: "", at: now + .seconds(6))
         expectNil(state.checks["c"]?.criticalSince)
     }
@@ -95,7 +109,13 @@ struct LocalStateDifferenceTests {
 
     private static func state() -> LocalState {
         var state = LocalState(nodeName: "n")
-        state.add(NodeService(id: "web", name: "web"), token: "", isLocallyDefined: false, isSidecar: false)
+        state.add(
+            NodeService(id: "web", name: "web"),
+            token: "",
+            isLocallyDefined: false,
+            isSidecar: false
+        )
+
         state.isNodeInSync = true
         return state
     }
@@ -116,6 +136,7 @@ struct LocalStateDifferenceTests {
         state.services["web"]?.isInSync = true
         state.compare(with: CatalogNodeView(node: node), node: node)
         expectEqual(state.services["web"]?.isInSync, false)
+
         var other = node
         other.meta = ["k": "v"]
         state.compare(with: CatalogNodeView(node: other), node: node)

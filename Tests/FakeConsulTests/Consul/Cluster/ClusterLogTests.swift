@@ -27,18 +27,25 @@ struct ClusterLogTests {
             "[INFO]  agent.server.serf.wan: serf: EventMemberJoin: n1.dc1 127.0.0.1",
             "[INFO]  agent.server.serf.lan: serf: EventMemberJoin: n1 127.0.0.1",
             "[INFO]  agent.server: Adding LAN server: server=\"n1 (Addr: tcp/\(address)) (DC: dc1)\"",
-            "[INFO]  agent: Started DNS server: address=", "[INFO]  agent: Starting server: address=",
-            "[INFO]  agent: started state syncer", "[INFO]  agent: Consul agent running!",
+            "[INFO]  agent: Started DNS server: address=",
+            "[INFO]  agent: Starting server: address=",
+            "[INFO]  agent: started state syncer",
+            "[INFO]  agent: Consul agent running!",
             "[WARN]  agent.server.raft: heartbeat timeout reached, starting election: last-leader-addr= last-leader-id",
             "[INFO]  agent.server.raft: entering candidate state: node=\"Node at \(address) [Candidate]\" term=2",
             "[INFO]  agent.server.raft: election won: term=2 tally=1",
             "[INFO]  agent.server.raft: entering leader state: leader=\"Node at \(address) [Leader]\"",
-            "[INFO]  agent.server: cluster leadership acquired", "[INFO]  agent.server: New leader elected: payload=n1",
+            "[INFO]  agent.server: cluster leadership acquired",
+            "[INFO]  agent.server: New leader elected: payload=n1",
             "[INFO]  agent.server: member joined, marking health alive: member=n1 partition=default",
-            "[DEBUG] agent.server: successfully established leadership: duration=", "[INFO]  agent: Synced node info",
+            "[DEBUG] agent.server: successfully established leadership: duration=",
+            "[INFO]  agent: Synced node info",
             "[DEBUG] agent: Node info in sync",
         ]
-        expect(Self.has(parts, in: agent), "\(agent.log.entries(from: 0).map(\.text).joined(separator: "\n"))")
+        expect(
+            Self.has(parts, in: agent),
+            "\(agent.log.entries(from: 0).map(\.text).joined(separator: "\n"))"
+        )
     }
 
     @Test func everyAgent_logsANewLeader() throws {
@@ -50,13 +57,24 @@ struct ClusterLogTests {
         let news = "New leader elected: payload=\(new.identity.nodeName)"
         let won = [
             "heartbeat timeout reached, starting election: last-leader-addr=\(old.identity.serverAddress) ",
-            "election won: term=", "cluster leadership acquired", news,
+            "election won: term=",
+            "cluster leadership acquired",
+            news,
         ]
         expect(Self.has(won, in: new))
         expect(
-            Self.has(["agent.client: adding server: server=", "agent.client: " + news], in: world.cluster.agents[3]))
+            Self.has(
+                ["agent.client: adding server: server=", "agent.client: " + news],
+                in: world.cluster.agents[3]
+            )
+        )
         expect(
-            Self.has(["cluster leadership acquired", "entering follower state", "cluster leadership lost"], in: old))
+            Self.has(
+                ["cluster leadership acquired", "entering follower state", "cluster leadership lost"],
+                in: old
+            )
+        )
+
         world.undo(id)
     }
 }

@@ -17,15 +17,22 @@ struct ClusterOwnersTests {
                 continue
             }
             defer { comment = "" }
-            guard let match = line.firstMatch(of: /^    var (\w+)(?:: (\w+)| = (\w+))?/), match.1 != "now" else {
+            guard let match = line.firstMatch(of: /^    var (\w+)(?:: (\w+)| = (\w+))?/),
+                match.1 != "now"
+            else {
                 continue
             }
+
             let claim = comment.split(separator: "Changed by", maxSplits: 1).dropFirst().first
             guard let claim else {
                 Issue.record("Cluster.swift does not say who changes \(match.1)")
                 continue
             }
-            if claim.hasPrefix(" all") { continue }
+
+            if claim.hasPrefix(" all") {
+                continue
+            }
+
             let owners = Set(claim.matches(of: /`([A-Z]\w+)`/).map { String($0.1) })
             let found = try changes(of: String(match.1), type: (match.2 ?? match.3).map { String($0) })
             expectEqual(found, owners, "owners of \(match.1)")
@@ -36,29 +43,46 @@ struct ClusterOwnersTests {
     private func changes(of name: String, type: String?) throws -> Set<String> {
         var functions = "append|changed|insert|remove|removeAll|removeValue|takeAll"
         for (_, text) in Self.sources {
-            guard let type, text.contains("struct \(type)") || text.contains("extension \(type)") else { continue }
+            guard let type,
+                text.contains("struct \(type)") || text.contains("extension \(type)")
+            else {
+                continue
+            }
+
             for part in text.split(separator: "\n}")
             where part.contains("struct \(type)") || part.contains("extension \(type)") {
-                for match in part.matches(of: /mutating func (\w+)/) { functions += "|\(match.1)" }
+                for match in part.matches(of: /mutating func (\w+)/) {
+                    functions += "|\(match.1)"
+                }
             }
         }
+
         let step = type == nil ? #"(?:\[.*\])?"# : #"(?:\.\w+|\[[^\]]*\]\??)*"#
         let change = #"\#(name)(?:\#(step) (?:=|\+=|-=) |\#(step)\.(?:\#(functions))\b)"#
         let inside = try Regex(#"(?:^|[^.\w])\#(change)|&\#(name)\b"#)
         let outside = try Regex(#"cluster\.\#(change)|&cluster\.\#(name)\b"#)
         var folders: Set<String> = []
+
         for (path, text) in Self.sources where text.contains(name) && !path.hasSuffix("/Cluster.swift") {
             let isChanged = text.split(separator: "\n}").contains { part in
                 let isCluster = part.contains("extension Cluster {")
                 return part.split(separator: "\n").contains { line in
-                    guard line.contains(name), !line.contains("let \(name)"), !line.contains("var \(name)") else {
+                    guard line.contains(name),
+                        !line.contains("let \(name)"),
+                        !line.contains("var \(name)")
+                    else {
                         return false
                     }
+
                     return line.contains(outside) || isCluster && line.contains(inside)
                 }
             }
-            if isChanged { folders.insert(String(path.split(separator: "/").dropLast().last ?? "")) }
+
+            if isChanged {
+                folders.insert(String(path.split(separator: "/").dropLast().last ?? ""))
+            }
         }
+
         return folders
     }
 }

@@ -16,10 +16,12 @@ struct ClusterPlanTests {
         expectEqual(plan.identity.nodeName, "me")
         expect(plan.bootstrapsAlone)
         expectEqual(plan.configuration.ports, AgentConfiguration.development.ports)
+
         let client = try require(plans(["-data-dir=/d", "-node=me"]).first)
         expect(!client.identity.isServer)
         expectEqual(client.expectedServers, 0)
         expectEqual(client.configuration.identity.dataDirectory, "/d")
+
         // Asked for as a cluster of one, it leads.
         try expect(plans(["-data-dir=/d", "-sim-servers=1"])[0].bootstrapsAlone)
         try expect(!plans(["-data-dir=/d", "-server"])[0].bootstrapsAlone)
@@ -32,8 +34,15 @@ struct ClusterPlanTests {
         expectEqual(plans.map(\.identity.datacenter), ["dc1", "dc1", "dc1", "dc1", "dc1", "dc2", "dc2"])
         expectEqual(plans.map(\.identity.isServer), [true, true, true, false, false, true, true])
         expectEqual(plans.map(\.configuration.server.isEnabled), plans.map(\.identity.isServer))
-        expectEqual(plans.map(\.configuration.identity.primaryDatacenter), plans.map(\.identity.datacenter))
-        let named = try self.plans(["-dev", "-sim-datacenters=dc1=1,dc2=1"], json: #"{"primary_datacenter": "dc1"}"#)
+        expectEqual(
+            plans.map(\.configuration.identity.primaryDatacenter),
+            plans.map(\.identity.datacenter)
+        )
+
+        let named = try self.plans(
+            ["-dev", "-sim-datacenters=dc1=1,dc2=1"],
+            json: #"{"primary_datacenter": "dc1"}"#
+        )
         expectEqual(named.map(\.configuration.identity.primaryDatacenter), ["dc1", "dc1"])
     }
 
@@ -54,14 +63,26 @@ struct ClusterPlanTests {
 
     @Test func disabledPorts_stayDisabled_andTakenPortsAreReplaced() throws {
         let free = try plans(["-dev", "-sim-servers=3", "-http-port=0", "-dns-port=-1"])
-        expectEqual(free.map(\.configuration.addresses.http), Array(repeating: [.ip(.loopbackV4, port: 0)], count: 3))
+        expectEqual(
+            free.map(\.configuration.addresses.http),
+            Array(repeating: [.ip(.loopbackV4, port: 0)], count: 3)
+        )
         expectEqual(free.map(\.configuration.addresses.dns), [[], [], []])
+
         let close = try plans(["-dev", "-sim-servers=3", "-http-port=8600", "-dns-port=9600"])
         expectEqual(
             close.map(\.configuration.addresses.http),
-            [[.ip(.loopbackV4, port: 8600)], [.ip(.loopbackV4, port: 0)], [.ip(.loopbackV4, port: 0)]])
-        let unix = try plans(["-dev", "-sim-servers=2"], json: #"{"addresses": {"http": "unix:///tmp/c.sock"}}"#)
-        expectEqual(unix.map(\.configuration.addresses.http), [[.unix("/tmp/c.sock")], [.unix("/tmp/c.sock-s2")]])
+            [[.ip(.loopbackV4, port: 8600)], [.ip(.loopbackV4, port: 0)], [.ip(.loopbackV4, port: 0)]]
+        )
+
+        let unix = try plans(
+            ["-dev", "-sim-servers=2"],
+            json: #"{"addresses": {"http": "unix:///tmp/c.sock"}}"#
+        )
+        expectEqual(
+            unix.map(\.configuration.addresses.http),
+            [[.unix("/tmp/c.sock")], [.unix("/tmp/c.sock-s2")]]
+        )
     }
 
     @Test func firstAgent_keepsItsAddress() throws {
@@ -74,7 +95,10 @@ struct ClusterPlanTests {
         let five = try plans(["-dev", "-sim-servers=5", "-sim-clients=1"])
         expectEqual(three.map(\.identity.nodeID), five.prefix(3).map(\.identity.nodeID))
         expectEqual(Set(five.map(\.identity.nodeID)).count, 6)
-        try expectNotEqual(plans(["-dev", "-sim-servers=3"], seed: 2)[0].identity.nodeID, three[0].identity.nodeID)
+        try expectNotEqual(
+            plans(["-dev", "-sim-servers=3"], seed: 2)[0].identity.nodeID,
+            three[0].identity.nodeID
+        )
     }
 
     @Test func servers_waitForEachOther() throws {
@@ -82,10 +106,16 @@ struct ClusterPlanTests {
         let kept = try plans(["-data-dir=/d", "-sim-datacenters=dc1=3,dc2=1"])
         expectEqual(kept.map(\.expectedServers), [3, 3, 3, 1])
         expectEqual(kept.map(\.configuration.server.bootstrap), [false, false, false, true])
-        expectEqual(kept.map(\.configuration.identity.dataDirectory), ["/d/s1", "/d/s2", "/d/s3", "/d/s1.dc2"])
+        expectEqual(
+            kept.map(\.configuration.identity.dataDirectory),
+            ["/d/s1", "/d/s2", "/d/s3", "/d/s1.dc2"]
+        )
+
         // One that never comes about is a case to test, too.
         try expectEqual(
-            plans(["-data-dir=/d", "-sim-servers=3", "-bootstrap-expect=5"]).map(\.expectedServers), [5, 5, 5])
+            plans(["-data-dir=/d", "-sim-servers=3", "-bootstrap-expect=5"]).map(\.expectedServers),
+            [5, 5, 5]
+        )
     }
 
     @Test func definitions_areTheFirstAgents() throws {

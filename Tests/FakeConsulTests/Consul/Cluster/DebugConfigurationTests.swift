@@ -8,8 +8,15 @@ import Testing
 struct DebugConfigurationTests {
     @Test func settings_standUnderConsulsNames_withSecretsHidden() throws {
         let plan = try AgentPlan.forTests(
-            flags: ["-dev"], json: #"{"datacenter":"dc9","acl":{"tokens":{"agent":"secret"}},"encrypt":""}"#)
-        let members = DebugConfiguration(configuration: plan.configuration, identity: plan.identity).members
+            flags: ["-dev"],
+            json: #"{"datacenter":"dc9","acl":{"tokens":{"agent":"secret"}},"encrypt":""}"#
+        )
+
+        let members = DebugConfiguration(
+            configuration: plan.configuration,
+            identity: plan.identity
+        ).members
+
         let value = { (name: String) in members.first { $0.name == name }?.value }
         expectEqual(value("Datacenter"), .string("dc9"))
         expectEqual(value("DevMode"), .bool(true))
@@ -25,9 +32,10 @@ struct DebugConfigurationTests {
     }
 
     /// The numbers of fields of `RuntimeConfig` in Consul's sources.
-    @Test(arguments: [("1.16.4", 207), ("1.22.7", 217), ("2.0", 217)]) func keys_areComplete(
-        release: String, count: Int
-    ) throws { expectEqual(Set(try shown(release: release).members.map(\.name)).count, count) }
+    @Test(arguments: [("1.16.4", 207), ("1.22.7", 217), ("2.0", 217)])
+    func keys_areComplete(release: String, count: Int) throws {
+        expectEqual(Set(try shown(release: release).members.map(\.name)).count, count)
+    }
 
     @Test func defaults_areConsuls() throws {
         let config = try shown()
@@ -41,7 +49,10 @@ struct DebugConfigurationTests {
     @Test func ports_areThoseInUse() throws {
         let world = try TestWorld(json: #"{"ports":{"http":0,"dns":0}}"#)
         world.cluster.agents[0].identity.listeners = ListenerAddresses(
-            http: ["/run/c", "[::1]:41"], dns: ["127.0.0.1:42"])
+            http: ["/run/c", "[::1]:41"],
+            dns: ["127.0.0.1:42"]
+        )
+
         let config = try require(world.json("/v1/agent/self")["DebugConfig"])
         expectEqual(config.list("HTTPAddrs").map(\.text), ["unix:///run/c", "tcp://[::1]:41"])
         expectEqual(["HTTPPort", "DNSPort", "HTTPSPort"].map { config.text($0) }, ["41", "42", "-1"])
@@ -53,12 +64,16 @@ struct DebugConfigurationTests {
             {"retry_join":["provider=aws secret_access_key=private"],"node_meta":{"api_key":"private"},
              "services":[{"name":"web","port":80,"token":"private","check":{"ttl":"90s"},
                "connect":{"sidecar_service":{"proxy":{"upstreams":[{"destination_name":"db","local_bind_port":5}]}}}}]}
-            """)
+            """
+        )
+
         let service = try require(config.list("Services").first)
         expectEqual(service.text("Port"), "80")
         expectEqual(service.list("Checks").first?.text("TTL"), "1m30s")
         expectEqual(
-            service["Connect"]?["SidecarService"]?["Proxy"]?.list("Upstreams").first?.text("DestinationName"), "db")
+            service["Connect"]?["SidecarService"]?["Proxy"]?.list("Upstreams").first?.text("DestinationName"),
+            "db"
+        )
         expectEqual(config.list("RetryJoinLAN").map(\.text), ["provider=aws secret_access_key=hidden"])
         expect(!config.canonical.contains("private"))
     }

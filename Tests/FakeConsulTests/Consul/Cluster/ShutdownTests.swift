@@ -7,7 +7,9 @@ import Testing
 
 /// The responses to requests that wait at an agent when it stops gracefully.
 struct ShutdownTests {
-    enum Stop: CaseIterable { case restart, leaveFault, leaveRequest }
+    enum Stop: CaseIterable {
+        case restart, leaveFault, leaveRequest
+    }
 
     private static let endOfFile = "500 rpc error making call: EOF"
     private static let closing = "500 grpc: the client connection is closing"
@@ -33,20 +35,31 @@ struct ShutdownTests {
     }
 
     /// A real client agent responded after 3.3 to 3.6 s.
-    @Test(arguments: Stop.allCases) func clientAgent_failsItsQueries_whenItHasLeft(_ way: Stop) throws {
+    @Test(arguments: Stop.allCases)
+    func clientAgent_failsItsQueries_whenItHasLeft(_ way: Stop) throws {
         let world = try TestWorld(servers: 3, clients: 1)
-        let paths = ["kv/x?", "catalog/services?", "catalog/services?cached&", "kv/x?stale&", "health/service/web?"]
+        let paths = [
+            "kv/x?",
+            "catalog/services?",
+            "catalog/services?cached&",
+            "kv/x?stale&",
+            "health/service/web?",
+        ]
+
         let queries = block(paths, at: "c1", in: world)
         try stop("c1", by: way, in: world)
         world.advance(by: .seconds(3))
         expect(queries.allSatisfy(world.isWaiting))
+
         world.advance(by: .seconds(1))
         expectEqual(world.cluster.links[world["c1"].machine], .dead)
+
         let expected = Array(repeating: Self.endOfFile, count: 4) + [Self.closing]
         expectEqual(queries.map { outcome(of: $0, in: world) }, expected)
     }
 
-    @Test(arguments: Stop.allCases) func loneAgent_respondsWithTheCurrentData(_ way: Stop) throws {
+    @Test(arguments: Stop.allCases)
+    func loneAgent_respondsWithTheCurrentData(_ way: Stop) throws {
         let world = try TestWorld()
         let name = world.cluster.agents[0].name
         world.write("/v1/kv/a", "1")
@@ -59,16 +72,22 @@ struct ShutdownTests {
         let world = try TestWorld(servers: 3, clients: 1)
         let leader = try require(world.leader).name
         expect(world.put("a", "1", at: leader))
+
         let own = block(["kv/a?raw&", "health/service/web?"], at: leader, in: world)
         let forwarded = block(["kv/a?raw&"], at: "c1", in: world)
         try stop(leader, by: .restart, in: world)
-        expectEqual((own + forwarded).map { outcome(of: $0, in: world) }, ["200 1", Self.closing, "200 1"])
+        expectEqual(
+            (own + forwarded).map { outcome(of: $0, in: world) },
+            ["200 1", Self.closing, "200 1"]
+        )
     }
 
-    @Test(arguments: Stop.allCases) func follower_failsForwardedQueries_andRespondsToStaleOnes(_ way: Stop) throws {
+    @Test(arguments: Stop.allCases)
+    func follower_failsForwardedQueries_andRespondsToStaleOnes(_ way: Stop) throws {
         let world = try TestWorld(servers: 3)
         let name = world.follower.name
         expect(world.put("a", "1", at: name))
+
         world.advance(by: .seconds(1))
         let queries = block(["kv/a?raw&", "kv/a?raw&stale&", "health/service/web?"], at: name, in: world)
         try stop(name, by: way, in: world)
@@ -84,7 +103,9 @@ struct ShutdownTests {
         world.advance(by: .seconds(1))
         try stop("s1", by: .restart, in: world)
         expectEqual(
-            [write, query].map { outcome(of: $0, in: world) }, Array(repeating: "500 No cluster leader", count: 2))
+            [write, query].map { outcome(of: $0, in: world) },
+            Array(repeating: "500 No cluster leader", count: 2)
+        )
     }
 
     /// Consul responds to a registration with 200 even if its sync fails.
@@ -105,7 +126,10 @@ struct ShutdownTests {
         try world.inject(.pause(.followers))
         let write = world.submit("PUT", "/v1/kv/a", at: leader)
         try stop(leader, by: .restart, in: world)
-        expectEqual(outcome(of: write, in: world), "500 raft apply failed: leadership lost while committing log")
+        expectEqual(
+            outcome(of: write, in: world),
+            "500 raft apply failed: leadership lost while committing log"
+        )
     }
 
     @Test func killedAgent_respondsToNothing() throws {

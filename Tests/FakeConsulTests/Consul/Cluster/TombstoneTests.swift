@@ -8,7 +8,9 @@ import Testing
 struct TombstoneTests {
     private let world: TestWorld
 
-    init() throws { world = try TestWorld() }
+    init() throws {
+        world = try TestWorld()
+    }
 
     private var tombstones: Int { world.world.cluster.agents[0].server?.store.kv.tombstones.count ?? -1 }
 
@@ -16,19 +18,25 @@ struct TombstoneTests {
         _ = world.send("PUT", "/v1/kv/a/b", body: [1])
         _ = world.send("DELETE", "/v1/kv/a/b")
         expectEqual(tombstones, 1)
+
         world.advance(by: .seconds(899))
         expectEqual(tombstones, 1)
+
         world.advance(by: .seconds(32))
         expectEqual(tombstones, 0)
     }
 
     @Test func youngerTombstone_outlivesTheOlder() {
-        for key in ["a", "b"] { _ = world.send("PUT", "/v1/kv/" + key, body: [1]) }
+        for key in ["a", "b"] {
+            _ = world.send("PUT", "/v1/kv/" + key, body: [1])
+        }
+
         _ = world.send("DELETE", "/v1/kv/a")
         world.advance(by: .seconds(600))
         _ = world.send("DELETE", "/v1/kv/b")
         world.advance(by: .seconds(400))
         expectEqual(tombstones, 1)
+
         world.advance(by: .seconds(600))
         expectEqual(tombstones, 0)
     }

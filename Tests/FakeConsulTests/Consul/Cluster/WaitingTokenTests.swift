@@ -20,7 +20,8 @@ struct WaitingTokenTests {
         _ = world.send("PUT", "/v1/acl/policy", headers: manager, body: Array(rules.utf8))
         let body = Array(#"{"Policies": [{"Name": "p"}]}"#.utf8)
         let token = try JSONParser.parse(world.send("PUT", "/v1/acl/token", headers: manager, body: body).body)
-        (secret, accessor) = (token.at("/SecretID")?.text ?? "", token.at("/AccessorID")?.text ?? "")
+        secret = token.at("/SecretID")?.text ?? ""
+        accessor = token.at("/AccessorID")?.text ?? ""
         _ = world.send("PUT", "/v1/kv/a", headers: manager, body: [0x31])
         register(port: 1)
         world.advance(by: .seconds(1))
@@ -50,8 +51,13 @@ struct WaitingTokenTests {
         let id = wait("/v1/catalog/nodes")
         removeToken()
         expect(world.isWaiting(id))
+
         _ = world.send(
-            "PUT", "/v1/catalog/register", headers: manager, body: Array(#"{"Node": "n2", "Address": "1.1.1.1"}"#.utf8))
+            "PUT",
+            "/v1/catalog/register",
+            headers: manager,
+            body: Array(#"{"Node": "n2", "Address": "1.1.1.1"}"#.utf8)
+        )
         expectEqual(answer(id)?.0, 403)
     }
 
@@ -60,7 +66,10 @@ struct WaitingTokenTests {
         removeToken()
         _ = world.send("PUT", "/v1/kv/a", headers: manager, body: [0x32])
         expectEqual(answer(id)?.0, 200)
-        expectEqual(world.send("GET", "/v1/kv/a", headers: [("X-Consul-Token", secret)]).status, .forbidden)
+        expectEqual(
+            world.send("GET", "/v1/kv/a", headers: [("X-Consul-Token", secret)]).status,
+            .forbidden
+        )
     }
 
     @Test func list_isAnswered_whenItTimesOutAfterItsTokenWasDeleted() {
@@ -85,7 +94,11 @@ struct WaitingTokenTests {
         let index = world.send("GET", "/v1/catalog/nodes", headers: manager).headers[.consulIndex] ?? ""
         let other = world.submit("GET", "/v1/catalog/nodes?index=\(index)&wait=60s")
         _ = world.send(
-            "PUT", "/v1/catalog/register", headers: manager, body: Array(#"{"Node": "n2", "Address": "1.1.1.1"}"#.utf8))
+            "PUT",
+            "/v1/catalog/register",
+            headers: manager,
+            body: Array(#"{"Node": "n2", "Address": "1.1.1.1"}"#.utf8)
+        )
         expectEqual(answer(id)?.1.contains("n2"), true)
         expectEqual(answer(other)?.1.contains("n2"), false)
     }

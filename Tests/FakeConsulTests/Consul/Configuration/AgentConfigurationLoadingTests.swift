@@ -33,7 +33,8 @@ struct AgentConfigurationLoadingTests {
         expectEqual(configuration.addresses.advertiseLAN.description, "10.0.1.7")
         expectEqual(
             configuration.addresses.tagged,
-            ["lan": "10.0.1.7", "lan_ipv4": "10.0.1.7", "wan": "10.0.1.7", "wan_ipv4": "10.0.1.7"])
+            ["lan": "10.0.1.7", "lan_ipv4": "10.0.1.7", "wan": "10.0.1.7", "wan_ipv4": "10.0.1.7"]
+        )
         expectEqual(configuration.ports.grpc, -1)
         expectEqual(configuration.ports.grpcTLS, -1)
         expectEqual(configuration.performance.raftMultiplier, 5)
@@ -42,10 +43,17 @@ struct AgentConfigurationLoadingTests {
 
     @Test func laterSources_win_andListsAreAppended() throws {
         let configuration = try load(
-            ["-dev", "-node=flag", "-retry-join=f", "-node-meta=b:flag", "-allow-write-http-from=10.0.0.0/8"],
+            [
+                "-dev",
+                "-node=flag",
+                "-retry-join=f",
+                "-node-meta=b:flag",
+                "-allow-write-http-from=10.0.0.0/8",
+            ],
             json: [
                 #"{"node_name": "one", "retry_join": ["a"], "node_meta": {"a": "1", "b": "1"}}"#,
-                #"{"acl": {"enabled": true}}"#, #"{"node_name": "two", "retry_join": ["b"], "node_meta": {"a": "2"}}"#,
+                #"{"acl": {"enabled": true}}"#,
+                #"{"node_name": "two", "retry_join": ["b"], "node_meta": {"a": "2"}}"#,
                 #"{"acl": {"default_policy": "deny"}}"#,
                 #"{"http_config": {"allow_write_http_from": ["127.0.0.0/8"], "response_headers": {"X-A": "1"}}}"#,
             ]
@@ -69,16 +77,21 @@ struct AgentConfigurationLoadingTests {
         expectEqual(
             configuration.services,
             [
-                .object([("name", .string("z"))]), .object([("name", .string("a")), ("port", .number("80"))]),
+                .object([("name", .string("z"))]),
+                .object([("name", .string("a")), ("port", .number("80"))]),
                 .object([("check", .object([("ttl", .string("5s"))])), ("name", .string("b"))]),
-            ])
+            ]
+        )
         expectEqual(configuration.nodeChecks.count, 1)
     }
 
     @Test func record_isReplacedAsAWhole() throws {
         let dns = try load(
             ["-dev"],
-            json: [#"{"dns_config": {"soa": {"refresh": 1, "retry": 2}}}"#, #"{"dns_config": {"soa": {"retry": 3}}}"#]
+            json: [
+                #"{"dns_config": {"soa": {"refresh": 1, "retry": 2}}}"#,
+                #"{"dns_config": {"soa": {"retry": 3}}}"#,
+            ]
         ).configuration.dns
         expectEqual(dns.soa, AgentConfiguration.DNS.SOA(refresh: 3600, retry: 3))
     }
@@ -89,18 +102,21 @@ struct AgentConfigurationLoadingTests {
         expectEqual(configuration.acl.tokenTTL, .seconds(5))
         expectEqual(configuration.dns.serviceTTL, ["*": .seconds(60)])
         expectEqual(configuration.dns.nodeTTL, .seconds(10))
+
         let broken = #"{"acl": {"token_ttl": "5"}, "gossip_lan": {"probe_interval": "x"}, "ports": {"http": 70000}}"#
         expectEqual(
             refusal(["-dev"], json: [broken]),
             "3 errors occurred:\n\t* ports.http: invalid port: 70000\n\t"
                 + "* gossip_lan..probe_interval: invalid duration: \"x\": time: invalid duration \"x\"\n\t"
-                + "* acl.token_ttl: invalid duration: \"5\": time: missing unit in duration \"5\"\n\n")
+                + "* acl.token_ttl: invalid duration: \"5\": time: missing unit in duration \"5\"\n\n"
+        )
     }
 
     @Test func shortestDurations_areKept() {
         expectEqual(
             refusal(["-dev"], json: [#"{"server_rejoin_age_max": "5h"}"#]),
-            "1 error occurred:\n\t* server_rejoin_age_max: duration '5h' cannot be less than: 6h0m0s\n\n")
+            "1 error occurred:\n\t* server_rejoin_age_max: duration '5h' cannot be less than: 6h0m0s\n\n"
+        )
     }
 
     @Test func portZero_isAnyFreePort_andNegativeIsNone() throws {
@@ -123,36 +139,53 @@ struct AgentConfigurationLoadingTests {
         let json = #"{"simulation": {"ready_file": "/r", "seed": 7, "consul_version": "1.17.1"}}"#
         try expectEqual(
             load(["-dev"], json: [json]).configuration.simulation,
-            AgentConfiguration.Simulation(readyFile: "/r", seed: 7, release: require(ConsulRelease("1.17.1"))))
+            AgentConfiguration.Simulation(
+                readyFile: "/r",
+                seed: 7,
+                release: require(ConsulRelease("1.17.1"))
+            )
+        )
+
         let flags = ["-dev", "-sim-seed=9", "-sim-ready-file", "/s", "-sim-consul-version=1.22"]
         try expectEqual(
             load(flags, json: [json]).configuration.simulation,
-            AgentConfiguration.Simulation(readyFile: "/s", seed: 9, release: .v1_22))
+            AgentConfiguration.Simulation(readyFile: "/s", seed: 9, release: .v1_22)
+        )
         expectEqual(
             refusal(["-dev", "-sim-consul-version=1.15"]),
-            "1 error occurred:\n\t* simulation.consul_version: must be \(ConsulRelease.form), " + "not \"1.15\"\n\n")
+            "1 error occurred:\n\t* simulation.consul_version: must be \(ConsulRelease.form), " + "not \"1.15\"\n\n"
+        )
     }
 
     @Test func newKeys_areKnownToTheirReleases_whereverThatIsNamed() throws {
         let json = #"{"disable_kv_key_validation": true}"#
         expectEqual(
             refusal(["-dev", "-sim-consul-version=1.20"], json: [json]),
-            "failed to parse 0.json: 1 error occurred:\n\t* invalid config key disable_kv_key_validation\n\n")
+            "failed to parse 0.json: 1 error occurred:\n\t* invalid config key disable_kv_key_validation\n\n"
+        )
         expect(try load(["-dev", "-sim-consul-version=1.22"], json: [json]).configuration.http.disableKVKeyValidation)
+
         let hcl = #"simulation { consul_version = "1.22" }"#
         expect(try load(["-dev"], json: [json], hcl: [hcl]).configuration.http.disableKVKeyValidation)
         expect(try load(["-dev", "-hcl", hcl], json: [json]).configuration.http.disableKVKeyValidation)
     }
 
     @Test func errors_haveTheWordsOfTheRelease() {
-        let (flags, old) = (["-dev"], ["-dev", "-sim-consul-version=1.16"])
+        let flags = ["-dev"]
+        let old = ["-dev", "-sim-consul-version=1.16"]
         expectEqual(
             refusal(old, json: [#"{"server": "yes"}"#]),
             "failed to parse 0.json: 1 error(s) decoding:\n\n"
-                + "* 'server' expected type 'bool', got unconvertible type 'string', value: 'yes'")
+                + "* 'server' expected type 'bool', got unconvertible type 'string', value: 'yes'"
+        )
+
         let template = #"{"bind_addr": "{{ nothing }}"}"#
         expectEqual(refusal(old, json: [template]), "bind_addr cannot be empty")
-        expectEqual(refusal(flags, json: [template])?.hasPrefix("1 error occurred:\n\t* bind_addr: "), true)
+        expectEqual(
+            refusal(flags, json: [template])?.hasPrefix("1 error occurred:\n\t* bind_addr: "),
+            true
+        )
+
         let hostname = #"{"tls": {"defaults": {"verify_server_hostname": true}}}"#
         expect(refusal(old, json: [hostname]) != nil)
         expectEqual(refusal(flags, json: [hostname]), nil)
@@ -163,6 +196,7 @@ struct AgentConfigurationLoadingTests {
             {"tls": {"defaults": {"ca_file": "ca", "verify_outgoing": true, "tls_min_version": "TLSv1_3"},
                      "https": {"ca_file": "own"}, "internal_rpc": {"verify_server_hostname": true}}}
             """
+
         let tls = try load(["-dev"], json: [json]).configuration.tls
         expectEqual(tls.https.caFile, "own")
         expectEqual(tls.https.minVersion, "TLSv1_3")
@@ -182,6 +216,7 @@ struct AgentConfigurationLoadingTests {
             [
                 "BootstrapExpect is set to 1; this is the same as Bootstrap mode.",
                 "bootstrap = true: do not enable unless necessary",
-            ])
+            ]
+        )
     }
 }

@@ -18,6 +18,7 @@ struct AgentConfigurationReloadTests {
                 """
             ]
         ).configuration
+
         let result = old.reloaded(from: new)
         expectEqual(result.log.level, .warn)
         expect(result.dns.onlyPassing)
@@ -42,6 +43,7 @@ struct AgentConfigurationReloadTests {
         let before = agent.configuration.log.levelName
         world.world.cluster.reload(agent, with: try load(["-dev", "-log-level=loud"]).configuration)
         expectEqual(agent.configuration.log.levelName, before)
+
         let log = agent.log.entries(from: 0).map(\.text).joined(separator: "\n")
         expect(log, contains: "[WARN]  agent: Invalid log level in new configuration: level=loud")
     }

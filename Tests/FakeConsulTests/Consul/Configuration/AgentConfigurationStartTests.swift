@@ -9,7 +9,8 @@ struct AgentConfigurationStartTests {
     @Test(arguments: [
         (["-log-level=loud"], "Invalid log level: loud. Valid log levels are: [TRACE DEBUG INFO WARN ERR ERROR]"),
         (["-node-id=a"], "failed to setup node ID: specified NodeID is invalid: uuid string is wrong length"),
-    ]) func beforeTheBanner_isRefusedInConsulsWords(_ flags: [String], _ message: String) throws {
+    ])
+    func beforeTheBanner_isRefusedInConsulsWords(_ flags: [String], _ message: String) throws {
         let configuration = try load(["-dev"] + flags).configuration
         #expect(throws: FormatError(message)) { try configuration.checkBeforeStart() }
     }
@@ -21,7 +22,8 @@ struct AgentConfigurationStartTests {
             (
                 ["-data-dir=/d", "-encrypt=YWJj"],
                 "Failed to configure keyring: Invalid key: key size must be 16, 24 or 32 bytes"
-            ), (["-dev", "-encrypt=pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s="], nil),
+            ),
+            (["-dev", "-encrypt=pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s="], nil),
             (
                 ["-dev", "-protocol=1"],
                 "Failed to start Consul server: Protocol version '1' too low. Must be in range: [2, 3]"
@@ -34,7 +36,9 @@ struct AgentConfigurationStartTests {
                 ["-data-dir=/d", "-hcl", "acl { down_policy = \"x\" }"],
                 "Failed to start Consul client: Unsupported down ACL policy: x"
             ),
-        ] as [([String], String?)]) func behindTheBanner_isRefusedInConsulsWords(_ flags: [String], _ message: String?)
-        throws
-    { try expectEqual(load(flags).configuration.startRefusal, message) }
+        ] as [([String], String?)]
+    )
+    func behindTheBanner_isRefusedInConsulsWords(_ flags: [String], _ message: String?) throws {
+        try expectEqual(load(flags).configuration.startRefusal, message)
+    }
 }

@@ -8,17 +8,20 @@ import Testing
 struct AgentConfigurationValidationTests {
     @Test(
         arguments: [
-            ([], "data_dir cannot be empty"), (["-data-dir=/a/file"], "data_dir \"/a/file\" is not a directory"),
+            ([], "data_dir cannot be empty"),
+            (["-data-dir=/a/file"], "data_dir \"/a/file\" is not a directory"),
             (["-data-dir=/no/entry"], "Error getting info on data_dir: stat /no/entry: permission denied"),
             (["-dev", "-datacenter="], "datacenter cannot be empty"),
             (
                 ["-dev", "-datacenter=%"],
                 "datacenter can only contain lowercase alphanumeric, - or _ characters. received: \"%\""
-            ), (["-dev", "-bind="], "bind_addr cannot be empty"),
+            ),
+            (["-dev", "-bind="], "bind_addr cannot be empty"),
             (
                 ["-dev", "-bind=127.0.0.1 127.0.0.2"],
                 "bind_addr cannot contain multiple addresses. Use 'addresses.{dns,http,https}' instead."
-            ), (["-dev", "-bind=unix:///foo"], "bind_addr cannot be a unix socket"),
+            ),
+            (["-dev", "-bind=unix:///foo"], "bind_addr cannot be a unix socket"),
             (["-dev", "-advertise=0.0.0.0"], "Advertise address cannot be 0.0.0.0, :: or [::]"),
             (["-dev", "-advertise-wan=::"], "Advertise WAN address cannot be 0.0.0.0, :: or [::]"),
             (["-dev", "-client=unix:///foo"], "1 error occurred:\n\t* client_addr cannot be a unix socket\n\n"),
@@ -29,11 +32,13 @@ struct AgentConfigurationValidationTests {
             (
                 ["-data-dir=/d", "-server", "-bootstrap-expect=-1"],
                 "bootstrap_expect cannot be -1. Must be greater than or equal to zero"
-            ), (["-dev", "-bootstrap-expect=3"], "'bootstrap_expect > 0' not allowed in dev mode"),
+            ),
+            (["-dev", "-bootstrap-expect=3"], "'bootstrap_expect > 0' not allowed in dev mode"),
             (
                 ["-data-dir=/d", "-server", "-bootstrap", "-bootstrap-expect=3"],
                 "'bootstrap_expect > 0' and 'bootstrap = true' are mutually exclusive"
-            ), (["-dev", "-raft-protocol=2"], "raft_protocol version 2 is not supported by this version of Consul"),
+            ),
+            (["-dev", "-raft-protocol=2"], "raft_protocol version 2 is not supported by this version of Consul"),
             (
                 ["-dev", "-encrypt=this is not a valid key"],
                 "encrypt has invalid key: illegal base64 data at input byte 4"
@@ -41,19 +46,25 @@ struct AgentConfigurationValidationTests {
             (
                 ["-dev", "-check_output_max_size=0"],
                 "check_output_max_size must be positive, to discard check output use the discard_check_output flag"
-            ), (["-dev", "-ui-content-path=/v1/"], "ui-content-path cannot have 'v[0-9]'. received: \"/v1/\""),
+            ),
+            (["-dev", "-ui-content-path=/v1/"], "ui-content-path cannot have 'v[0-9]'. received: \"/v1/\""),
             (
                 ["-dev", "-node-meta=consul-x:y"],
                 "node_meta invalid: Couldn't load metadata pair ('consul-x', 'y'): "
                     + "Key prefix 'consul-' is reserved for internal use"
-            ), (["-dev", "-http-port=8600"], "HTTP address 127.0.0.1:8600 already configured for DNS"),
+            ),
+            (["-dev", "-http-port=8600"], "HTTP address 127.0.0.1:8600 already configured for DNS"),
             (
                 ["-dev", "-serf-lan-port=8300"],
                 "Serf Advertise LAN address 127.0.0.1:8300 already configured for RPC Advertise"
-            ), (["-dev", "-server-port=-1"], "server-port must be greater than zero"),
+            ),
+            (["-dev", "-server-port=-1"], "server-port must be greater than zero"),
             (["-dev", "-config-format=yaml"], nil),
-        ] as [([String], String?)]) func flags_areRefusedInConsulsWords(_ flags: [String], _ message: String?)
-    { expectEqual(refusal(flags), message) }
+        ] as [([String], String?)]
+    )
+    func flags_areRefusedInConsulsWords(_ flags: [String], _ message: String?) {
+        expectEqual(refusal(flags), message)
+    }
 
     @Test(arguments: [
         (
@@ -67,12 +78,14 @@ struct AgentConfigurationValidationTests {
         (
             #"{"autopilot": {"max_trailing_logs": -1}}"#,
             "autopilot.max_trailing_logs cannot be -1. Must be greater than or equal to zero"
-        ), (#"{"node_name": " "}"#, "node_name cannot be empty"),
+        ),
+        (#"{"node_name": " "}"#, "node_name cannot be empty"),
         (#"{"addresses": {"dns": "unix://dns"}}"#, "DNS address cannot be a unix socket"),
         (
             #"{"ports": {"sidecar_min_port": 5, "sidecar_max_port": 4}}"#,
             "sidecar_min_port must be less than sidecar_max_port. To disable, set both to zero."
-        ), (#"{"advertise_addr_ipv4": "::1"}"#, "advertise_addr_ipv4 must be an ipv4 address"),
+        ),
+        (#"{"advertise_addr_ipv4": "::1"}"#, "advertise_addr_ipv4 must be an ipv4 address"),
         (#"{"tls": {"grpc": {"verify_outgoing": true}}}"#, "verify_outgoing is not valid in the tls.grpc stanza"),
         (
             #"{"tls": {"https": {"verify_server_hostname": true}}}"#,
@@ -107,7 +120,8 @@ struct AgentConfigurationValidationTests {
         (
             #"{"service": {"name": "a", "connect": {"sidecar_service": {"id": "x"}}}}"#,
             "1 error occurred:\n\t* sidecar_service can't specify an ID\n\n"
-        ), (#"{"auto_encrypt": {"tls": true}}"#, "auto_encrypt.tls can only be used on a client."),
+        ),
+        (#"{"auto_encrypt": {"tls": true}}"#, "auto_encrypt.tls can only be used on a client."),
         (#"{"connect": {"ca_provider": "x"}}"#, "x is not a valid CA provider"),
         (
             #"{"connect": {"enabled": false, "enable_mesh_gateway_wan_federation": true}}"#,
@@ -116,7 +130,8 @@ struct AgentConfigurationValidationTests {
         (
             #"{"config_entries": {"bootstrap": [{"name": "x"}]}}"#,
             "config_entries.bootstrap[0]: Payload does not contain a kind/Kind key at the top level"
-        ), (#"{"segment": "a"}"#, "Network segments are not supported in this version of Consul"),
+        ),
+        (#"{"segment": "a"}"#, "Network segments are not supported in this version of Consul"),
         (#"{"segments": [{"name": "a", "port": 1}]}"#, "Network segments are not supported in this version of Consul"),
         (#"{"segments": [{"name": "a"}]}"#, #"Port for segment "a" cannot be <= 0"#),
         (
@@ -127,13 +142,15 @@ struct AgentConfigurationValidationTests {
         (
             #"{"service": {"name": "g", "kind": "mesh-gateway"}}"#,
             "service \"g\": 1 error occurred:\n\t* Port must be non-zero for a mesh-gateway\n\n"
-        ), (#"{"raft_logstore": {"backend": "x"}}"#, "raft_logstore.backend must be one of 'boltdb' or 'wal'"),
+        ),
+        (#"{"raft_logstore": {"backend": "x"}}"#, "raft_logstore.backend must be one of 'boltdb' or 'wal'"),
         (#"{"cache": {"entry_fetch_rate": 0}}"#, "cache.entry_fetch_rate must be strictly positive, was: 0"),
         (
             #"{"http_config": {"allow_write_http_from": ["x"]}}"#,
             "1 error occurred:\n\t* allow_write_http_from: invalid cidr: x\n\n"
         ),
-    ]) func files_areRefusedInConsulsWords(_ json: String, _ message: String) {
+    ])
+    func files_areRefusedInConsulsWords(_ json: String, _ message: String) {
         expectEqual(refusal(["-dev"], json: [json]), message)
     }
 
@@ -143,17 +160,20 @@ struct AgentConfigurationValidationTests {
             ["-dev", "-node=a_b"],
             "Node name \"a_b\" will not be discoverable via DNS due to invalid characters. Valid characters include "
                 + "all alpha-numerics and dashes."
-        ), (["-dev", "-enable-script-checks"], AgentConfiguration.scriptWarning),
+        ),
+        (["-dev", "-enable-script-checks"], AgentConfiguration.scriptWarning),
         (
             ["-dev", "-read-replica"],
             "\"read_replica (or the deprecated non_voting_server)\" is a Consul Enterprise configuration and will have "
                 + "no effect"
-        ), (["-dev", "-join=a"], "The flag '-join' is deprecated. Use the '-retry-join' flag instead."),
+        ),
+        (["-dev", "-join=a"], "The flag '-join' is deprecated. Use the '-retry-join' flag instead."),
         (
             ["-dev", "-client="],
             "client_addr is empty, client services (DNS, HTTP, HTTPS, GRPC) will not be listening for connections"
         ),
-    ]) func flags_areWarnedOfInConsulsWords(_ flags: [String], _ warning: String) throws {
+    ])
+    func flags_areWarnedOfInConsulsWords(_ flags: [String], _ warning: String) throws {
         try expectEqual(load(flags).warnings, [warning])
     }
 
@@ -164,19 +184,24 @@ struct AgentConfigurationValidationTests {
                 "bootstrap_expect = 2: A cluster with 2 servers will provide no failure tolerance. "
                     + "See https://developer.hashicorp.com/docs/internals/consensus.html#deployment-table",
                 "bootstrap_expect > 0: expecting 2 servers",
-            ])
+            ]
+        )
     }
 
     @Test func advertisedAddress_isDetectedOrRefused() {
         func facts(_ addresses: [InterfaceAddress]) -> ConfigurationFacts {
             ConfigurationFacts(hostName: "h", interfaces: NetworkInterfaces(addresses: addresses))
         }
+
         let one = TestMachine.address("eth0", "10.0.0.1/8", .up)
         let two = TestMachine.address("eth1", "192.168.0.1/16", .up)
-        #expect(throws: FormatError("No private IPv4 address found")) { try load(["-data-dir=/d"], facts: facts([])) }
+        #expect(throws: FormatError("No private IPv4 address found")) {
+            try load(["-data-dir=/d"], facts: facts([]))
+        }
         #expect(
             throws: FormatError(
-                "Multiple private IPv4 addresses found. Please configure one with 'bind' and/or 'advertise'.")
+                "Multiple private IPv4 addresses found. Please configure one with 'bind' and/or 'advertise'."
+            )
         ) { try load(["-data-dir=/d"], facts: facts([one, two])) }
     }
 
@@ -186,6 +211,7 @@ struct AgentConfigurationValidationTests {
              "acl": {"tokens": {"agent_master": "r"}}, "start_join": ["a"], "tls_min_version": "tls12",
              "verify_incoming": true, "acl_enforce_version_8": true, "raft_boltdb": {"NoFreelistSync": true}}
             """
+
         let (configuration, warnings) = try load(["-dev"], json: [json])
         expect(configuration.acl.isEnabled)
         expectEqual(configuration.acl.defaultPolicy, "deny")
@@ -210,7 +236,8 @@ struct AgentConfigurationValidationTests {
                 "The 'verify_incoming' field is deprecated. Use the 'tls.defaults.verify_incoming' field instead.",
                 "The 'ui' field is deprecated. Use the 'ui_config.enabled' field instead.",
                 "No effect on a simulated agent, see docs/compatibility.md: raft_logstore.boltdb",
-            ])
+            ]
+        )
     }
 
     @Test func prefixFilter_isReadWithWarnings() throws {
@@ -223,6 +250,7 @@ struct AgentConfigurationValidationTests {
             [
                 "Filter rule must begin with either '+' or '-': \"nix\"",
                 "Cannot have empty filter rule in prefix_filter",
-            ])
+            ]
+        )
     }
 }

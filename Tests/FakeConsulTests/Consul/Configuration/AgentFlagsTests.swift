@@ -19,8 +19,10 @@ struct AgentFlagsTests {
     }
 
     @Test(arguments: [
-        (["-nonsense"], "flag provided but not defined: -nonsense"), (["---x"], "bad flag syntax: ---x"),
-        (["-=x"], "bad flag syntax: -=x"), (["-node"], "flag needs an argument: -node"),
+        (["-nonsense"], "flag provided but not defined: -nonsense"),
+        (["---x"], "bad flag syntax: ---x"),
+        (["-=x"], "bad flag syntax: -=x"),
+        (["-node"], "flag needs an argument: -node"),
         (["-ui=x"], "invalid boolean value \"x\" for -ui: strconv.ParseBool: parsing \"x\": invalid syntax"),
         (["-http-port=x"], "invalid value \"x\" for flag -http-port: strconv.Atoi: parsing \"x\": invalid syntax"),
         (
@@ -32,7 +34,8 @@ struct AgentFlagsTests {
             ["-sim-seed=-1"],
             "invalid value \"-1\" for flag -sim-seed: strconv.ParseUint: parsing \"-1\": invalid syntax"
         ),
-    ]) func mistakes_areRefusedAsGoDoes(_ flags: [String], _ message: String) {
+    ])
+    func mistakes_areRefusedAsGoDoes(_ flags: [String], _ message: String) {
         #expect(throws: FlagSet.Refusal.invalid(message)) { try AgentFlags(parsing: flags) }
     }
 

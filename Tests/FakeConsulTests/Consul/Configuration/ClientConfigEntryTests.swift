@@ -36,7 +36,8 @@ struct ClientConfigEntryTests {
             json: #"{"Kind":"proxy-defaults","Name":"","TransparentProxy":{"OutboundListenerPort":10101},"#
                 + #""Config":{"Inner":{"rate":1.5},"local_connect_timeout_ms":1000},"MeshGateway":{"Mode":"remote"},"#
                 + #""Expose":{"Paths":[{"ListenerPort":80,"Path":"/metrics","ParsedFromCheck":false}]},"#
-                + #""AccessLogs":{"Enabled":true},"CreateIndex":0,"ModifyIndex":0}"#),
+                + #""AccessLogs":{"Enabled":true},"CreateIndex":0,"ModifyIndex":0}"#
+        ),
         Sample(
             snake: """
                 kind = "service-router"
@@ -56,7 +57,8 @@ struct ClientConfigEntryTests {
                 """,
             json: #"{"Kind":"service-router","Name":"web","Routes":[{"Match":{"HTTP":{"PathPrefix":"/admin","#
                 + #""QueryParam":[{"Name":"v","Exact":"2"}]}},"Destination":{"RequestTimeout":"15s","Service":"admin","#
-                + #""RetryOnStatusCodes":[503]}}],"CreateIndex":0,"ModifyIndex":0}"#),
+                + #""RetryOnStatusCodes":[503]}}],"CreateIndex":0,"ModifyIndex":0}"#
+        ),
         Sample(
             snake: """
                 kind = "service-intentions"
@@ -72,7 +74,8 @@ struct ClientConfigEntryTests {
                 """,
             json: #"{"Kind":"service-intentions","Name":"db","Sources":[{"Name":"web","Peer":"east","Action":"allow","#
                 + #""Precedence":0,"Type":"","Description":"d"}],"JWT":{"Providers":[{"Name":"okta","VerifyClaims":"#
-                + #"[{"Path":["a"],"Value":"b"}]}]},"CreateIndex":0,"ModifyIndex":0}"#),
+                + #"[{"Path":["a"],"Value":"b"}]}]},"CreateIndex":0,"ModifyIndex":0}"#
+        ),
         Sample(
             snake: """
                 kind = "ingress-gateway"
@@ -88,7 +91,8 @@ struct ClientConfigEntryTests {
                 """,
             json: #"{"Kind":"ingress-gateway","Name":"in","TLS":{"Enabled":false},"Listeners":[{"Port":80,"#
                 + #""Protocol":"http","Services":[{"Name":"web","Hosts":["a.b"],"MaxConnections":5}],"#
-                + #""TLS":{"Enabled":true}}],"CreateIndex":0,"ModifyIndex":0}"#),
+                + #""TLS":{"Enabled":true}}],"CreateIndex":0,"ModifyIndex":0}"#
+        ),
         Sample(
             snake: """
                 kind = "mesh"
@@ -102,13 +106,18 @@ struct ClientConfigEntryTests {
                 """,
             json: #"{"Kind":"mesh","TransparentProxy":{"MeshDestinationsOnly":false},"#
                 + #""TLS":{"Incoming":{"TLSMinVersion":"TLSv1_2"}},"Meta":{"Some_Key":"x"},"#
-                + #""CreateIndex":0,"ModifyIndex":0}"#),
+                + #""CreateIndex":0,"ModifyIndex":0}"#
+        ),
     ]
 
-    @Test(arguments: samples) func file_becomesWhatTheClientSends(_ sample: Sample) throws {
+    @Test(arguments: samples)
+    func file_becomesWhatTheClientSends(_ sample: Sample) throws {
         // The client also takes back what it has printed.
         for text in [sample.snake, sample.camel, sample.json] {
-            try expectEqual(ClientConfigEntry(parsing: Array(text.utf8), .v1_16).json.orderedJSON, sample.json)
+            try expectEqual(
+                ClientConfigEntry(parsing: Array(text.utf8), .v1_16).json.orderedJSON,
+                sample.json
+            )
         }
     }
 
@@ -126,12 +135,14 @@ struct ClientConfigEntryTests {
               "LegacyID": "x", "Type": "consul", "Description": "d", "Peer": "east"}],
               "Hash": 7, "Newer": {"Field": 1}, "CreateIndex": 5, "ModifyIndex": 6}
             """
+
         let entry = try ClientConfigEntry(answer: JSONValue(parsing: Array(answer.utf8)), .v1_16)
         expectEqual(
             entry.json.orderedJSON,
             #"{"Kind":"service-intentions","Name":"db","Sources":[{"Name":"web","Peer":"east","Action":"allow","#
                 + #""Precedence":9,"Type":"consul","Description":"d","LegacyID":"x"}],"#
-                + #""CreateIndex":5,"ModifyIndex":6}"#)
+                + #""CreateIndex":5,"ModifyIndex":6}"#
+        )
     }
 
     @Test(arguments: [
@@ -139,11 +150,13 @@ struct ClientConfigEntryTests {
         ("name = \"web\"", "Payload does not contain a kind/Kind key at the top level"),
         ("kind = \"bound-api-gateway\"", "invalid config entry kind: bound-api-gateway"),
         ("kind = \"toaster\"", "invalid config entry kind: toaster"),
-    ]) func whatTheClientDoesNotKnow_isRefused(_ text: String, _ words: String) {
+    ])
+    func whatTheClientDoesNotKnow_isRefused(_ text: String, _ words: String) {
         #expect(throws: FormatError(words)) { try ClientConfigEntry(parsing: Array(text.utf8), .v1_16) }
     }
 
-    @Test(arguments: ["kind = }", "{\"Kind\": "]) func brokenFile_isRefused(_ text: String) {
+    @Test(arguments: ["kind = }", "{\"Kind\": "])
+    func brokenFile_isRefused(_ text: String) {
         #expect { try ClientConfigEntry(parsing: Array(text.utf8), .v1_16) } throws: { error in
             (error as? FormatError)?.message.hasPrefix("Failed to decode config entry input: ") == true
         }

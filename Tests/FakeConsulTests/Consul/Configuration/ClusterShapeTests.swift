@@ -6,7 +6,11 @@ import Testing
 @testable import FakeConsul
 
 struct ClusterShapeTests {
-    private func shape(_ flags: [String] = [], json: [String] = [], hcl: [String] = []) throws -> [String]? {
+    private func shape(
+        _ flags: [String] = [],
+        json: [String] = [],
+        hcl: [String] = []
+    ) throws -> [String]? {
         try load(["-dev"] + flags, json: json, hcl: hcl).configuration.simulation.shape?.datacenters.map {
             "\($0.name) \($0.servers) \($0.clients)"
         }
@@ -16,7 +20,10 @@ struct ClusterShapeTests {
         try expectNil(shape())
         try expectEqual(shape(["-sim-servers=3"]), ["dc1 3 0"])
         try expectEqual(shape(["-sim-clients=2"]), ["dc1 1 2"])
-        try expectEqual(shape(["-sim-servers", "3", "-sim-clients", "2", "-datacenter=East"]), ["east 3 2"])
+        try expectEqual(
+            shape(["-sim-servers", "3", "-sim-clients", "2", "-datacenter=East"]),
+            ["east 3 2"]
+        )
         try expectEqual(shape(["-sim-datacenters=dc1=3,dc2=3"]), ["dc1 3 0", "dc2 3 0"])
         try expectEqual(shape(["-sim-datacenters=dc1=3+2,dc2=1+1"]), ["dc1 3 2", "dc2 1 1"])
         try expectEqual(shape(["-sim-datacenters=dc1=3,dc2=3", "-sim-clients=4"]), ["dc1 3 4", "dc2 3 0"])
@@ -25,12 +32,22 @@ struct ClusterShapeTests {
     @Test func stanza_takesEveryForm_inOrder() throws {
         try expectEqual(shape(hcl: ["simulation { servers = 3 clients = 1 }"]), ["dc1 3 1"])
         try expectEqual(
-            shape(hcl: ["simulation { datacenters { zeta = 3 alpha = \"1+2\" } }"]), ["zeta 3 0", "alpha 1 2"])
-        try expectEqual(shape(hcl: [#"simulation { datacenters = ["a=1", "b=2+1"] }"#]), ["a 1 0", "b 2 1"])
-        try expectEqual(shape(json: [#"{"simulation": {"datacenters": {"b": 2, "a": "3+1"}}}"#]), ["b 2 0", "a 3 1"])
+            shape(hcl: ["simulation { datacenters { zeta = 3 alpha = \"1+2\" } }"]),
+            ["zeta 3 0", "alpha 1 2"]
+        )
+        try expectEqual(
+            shape(hcl: [#"simulation { datacenters = ["a=1", "b=2+1"] }"#]),
+            ["a 1 0", "b 2 1"]
+        )
+        try expectEqual(
+            shape(json: [#"{"simulation": {"datacenters": {"b": 2, "a": "3+1"}}}"#]),
+            ["b 2 0", "a 3 1"]
+        )
         try expectEqual(shape(json: [#"{"simulation": {"datacenters": "b=2,a=3"}}"#]), ["b 2 0", "a 3 0"])
         try expectEqual(
-            shape(["-sim-datacenters=x=1"], json: [#"{"simulation": {"datacenters": {"b": 2}}}"#]), ["x 1 0"])
+            shape(["-sim-datacenters=x=1"], json: [#"{"simulation": {"datacenters": {"b": 2}}}"#]),
+            ["x 1 0"]
+        )
     }
 
     @Test func otherSettings_areRead() throws {
@@ -42,6 +59,7 @@ struct ClusterShapeTests {
         expectEqual(simulation.seed, 7)
         expectEqual(simulation.readyFile, "/r")
         expect(!simulation.isCluster)
+
         let flags = ["-dev", "-sim-cold-start", "-sim-paused", "-sim-token=u"]
         let other = try load(flags).configuration.simulation
         expect(other.startsCold)
@@ -55,7 +73,12 @@ struct ClusterShapeTests {
         (["-sim-clients=-1"], #"simulation: datacenter "dc1" must have at least 0 clients, not -1"#),
         (["-sim-datacenters=dc1=3,dc2=0+4"], #"simulation: datacenter "dc2" must have at least 1 server, not 0"#),
         (["-sim-servers=900", "-sim-clients=19101"], "simulation: must have at most 20000 agents"),
-        (["-sim-datacenters=a=9223372036854775807+9223372036854775807"], "simulation: must have at most 20000 agents"),
+        (
+            [
+                "-sim-datacenters=a=9223372036854775807+9223372036854775807"
+            ],
+            "simulation: must have at most 20000 agents"
+        ),
         (
             ["-sim-servers=3", "-sim-datacenters=dc1=3"],
             "simulation.servers cannot be combined with simulation.datacenters, which has the number of servers of "
@@ -64,43 +87,63 @@ struct ClusterShapeTests {
         (
             ["-sim-clients=3", "-sim-datacenters=dc1=3+1"],
             "simulation.clients cannot be combined with clients in simulation.datacenters"
-        ), (["-sim-datacenters=a=1,b=1,A=2"], #"simulation.datacenters names "a" twice"#),
+        ),
+        (["-sim-datacenters=a=1,b=1,A=2"], #"simulation.datacenters names "a" twice"#),
         (["-sim-datacenters="], "simulation.datacenters must name at least one datacenter"),
         (
             ["-sim-datacenters=a.b=1"],
             #"datacenter can only contain lowercase alphanumeric, - or _ characters. received: "a.b""#
-        ), (["-sim-datacenters==1"], "datacenter cannot be empty"),
+        ),
+        (["-sim-datacenters==1"], "datacenter cannot be empty"),
         (
             ["-sim-datacenters=a=1", "-datacenter=b"],
             #"simulation.datacenters must begin with "b", the value of datacenter"#
-        ), (["-sim-servers=3", "-server=false"], "simulation: a cluster needs servers, so server cannot be false"),
+        ),
+        (["-sim-servers=3", "-server=false"], "simulation: a cluster needs servers, so server cannot be false"),
         (["-sim-servers=3", "-bootstrap"], "simulation: bootstrap mode only works with one server per datacenter"),
         (["-sim-servers=3", "-bootstrap-expect=3"], "'bootstrap_expect > 0' not allowed in dev mode"),
-    ]) func whatMakesNoCluster_isRefused(_ flags: [String], _ words: String) {
+    ])
+    func whatMakesNoCluster_isRefused(_ flags: [String], _ words: String) {
         expectEqual(refusal(["-dev"] + flags), words)
     }
 
-    @Test(arguments: ["dc1", "dc1=", "dc1=x", "dc1=3+", "dc1=1+2+3", "dc1=1=2", "dc1=99999999999999999999"])
+    @Test(arguments: [
+        "dc1",
+        "dc1=",
+        "dc1=x",
+        "dc1=3+",
+        "dc1=1+2+3",
+        "dc1=1=2",
+        "dc1=99999999999999999999",
+    ])
     func malformedDatacenters_areRefused(_ text: String) {
         let words =
             "simulation.datacenters must name each datacenter with its number of servers, and optionally of clients, "
             + #"such as "dc1=3,dc2=3+2""#
         expectEqual(refusal(["-dev", "-sim-datacenters", text]), words)
-        expectEqual(refusal(["-dev"], json: [#"{"simulation": {"datacenters": [["a=1"], ["b=1"]]}}"#]), words)
+        expectEqual(
+            refusal(["-dev"], json: [#"{"simulation": {"datacenters": [["a=1"], ["b=1"]]}}"#]),
+            words
+        )
         expectEqual(refusal(["-dev"], json: [#"{"simulation": {"datacenters": {"a": 1.5}}}"#]), words)
         expectEqual(refusal(["-dev"], json: [#"{"simulation": {"datacenters": 3}}"#]), words)
-        expectEqual(refusal(["-dev"], json: [#"{"simulation": {"datacenters": {"a": {"servers": 1}}}}"#]), words)
+        expectEqual(
+            refusal(["-dev"], json: [#"{"simulation": {"datacenters": {"a": {"servers": 1}}}}"#]),
+            words
+        )
     }
 
     @Test func cluster_isOfServers_withDeployedTimings() throws {
         let (configuration, warnings) = try load(["-data-dir=/d", "-sim-servers=3"])
         expect(configuration.server.isEnabled)
         expectEqual(warnings, [])
+
         let dev = try load(["-dev", "-sim-servers=3"]).configuration
         expectEqual(dev.raft.heartbeatTimeout, .seconds(1))
         expectEqual(dev.performance.raftMultiplier, 5)
         expectEqual(dev.gossipLAN.probeInterval, .seconds(1))
         expectEqual(dev.autopilot.serverHealthInterval, .seconds(2))
+
         let alone = try load(["-dev", "-sim-servers=1"]).configuration
         expectEqual(alone.raft.heartbeatTimeout, .milliseconds(35))
     }

@@ -20,13 +20,17 @@ struct ConfigurationKeysTests {
         let code = Self.readers()
         var refusals: [String] = []
         for key in Self.keys(of: .root) {
-            if key.field.unread != nil { continue }
+            if key.field.unread != nil {
+                continue
+            }
+
             if key.setting.isEmpty {
                 refusals.append("\(key.path) fills no setting")
             } else if !Self.isNamed(key.setting, in: code) {
                 refusals.append("nothing reads \(key.setting), the setting of \(key.path)")
             }
         }
+
         expectEqual(refusals, [])
     }
 
@@ -39,19 +43,24 @@ struct ConfigurationKeysTests {
             case .missing(let words)?, .needless(let words)?: reason = words
             case .asInConsul?, .renamed?, nil: continue
             }
+
             if let place = reasons.firstIndex(where: { $0.reason == reason }) {
                 reasons[place].paths.append(key.path)
             } else {
                 reasons.append((reason, [key.path]))
             }
         }
-        let rows = reasons.map { "| \($0.paths.map { "`\($0)`" }.joined(separator: ", ")) | \($0.reason) |\n" }
+
+        let rows = reasons.map {
+            "| \($0.paths.map { "`\($0)`" }.joined(separator: ", ")) | \($0.reason) |\n"
+        }
         let head = "| Settings | Why they have no effect |\n|---|---|\n"
         let url = URL(filePath: #filePath).appending(path: "../../../../../docs/compatibility.md").standardized
         let page = try String(contentsOf: url, encoding: .utf8)
         let start = try require(page.range(of: head)).upperBound
         let end = page.range(of: "\n\n", range: start..<page.endIndex)?.lowerBound ?? page.endIndex
         let wanted = page[..<start] + rows.joined().dropLast() + page[end...]
+
         if ProcessInfo.processInfo.environment["UPDATE_DOCUMENTS"] != nil {
             try String(wanted).write(to: url, atomically: true, encoding: .utf8)
         } else {
@@ -66,11 +75,18 @@ struct ConfigurationKeysTests {
             // Such as `\ACL.tokens`, or `\AgentConfiguration.acl.tokens`.
             let name = field.target.map { "\($0)".split(separator: ".").dropFirst().joined(separator: ".") } ?? ""
             let own = Key(
-                path: path + field.name, field: field,
-                setting: name.isEmpty ? "" : setting.isEmpty ? name : setting + "." + name)
-            guard field.unread == nil, case .table(let inner) = field.kind,
+                path: path + field.name,
+                field: field,
+                setting: name.isEmpty ? "" : setting.isEmpty ? name : setting + "." + name
+            )
+
+            guard field.unread == nil,
+                case .table(let inner) = field.kind,
                 !inner.fields.contains(where: { $0.target == nil && $0.unread == nil })
-            else { return [own] }
+            else {
+                return [own]
+            }
+
             return keys(of: inner, in: own.path + ".", setting: own.setting)
         }
     }
@@ -78,18 +94,25 @@ struct ConfigurationKeysTests {
     /// The code that can read settings: all but their declarations, and the page that shows them to clients.
     private static func readers() -> String {
         let others = [
-            "/Configuration/Stanzas/", "/Configuration/Reading/", "/DebugConfiguration", "/ClusterPlan.swift",
+            "/Configuration/Stanzas/",
+            "/Configuration/Reading/",
+            "/DebugConfiguration",
+            "/ClusterPlan.swift",
         ]
-        return SourceFile.all(under: "Sources").filter { file in !others.contains { file.path.contains($0) } }.map(
-            \.code
-        ).joined()
+
+        return SourceFile.all(under: "Sources")
+            .filter { file in !others.contains { file.path.contains($0) } }
+            .map(\.code)
+            .joined()
     }
 
     /// Returns true if the code names a setting. Common names need the one before them, as in `ui.isEnabled`.
     private static func isNamed(_ setting: String, in code: String) -> Bool {
         let names = setting.split(separator: ".").map(String.init)
         let last = names[names.count - 1]
-        if code.contains("." + names.suffix(2).joined(separator: ".")) { return true }
+        if code.contains("." + names.suffix(2).joined(separator: ".")) {
+            return true
+        }
         return !common.contains(last) && code.contains(last)
     }
 

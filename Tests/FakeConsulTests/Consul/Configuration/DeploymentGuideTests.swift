@@ -119,7 +119,10 @@ struct DeploymentGuideTests {
         """
 
     @Test func placeholderOfTheKey_isRefusedAsConsulDoes() {
-        expectEqual(refusal(hcl: [Self.consulHCL]), "encrypt has invalid key: illegal base64 data at input byte 4")
+        expectEqual(
+            refusal(hcl: [Self.consulHCL]),
+            "encrypt has invalid key: illegal base64 data at input byte 4"
+        )
     }
 
     @Test func consulHCL_startsAServer() throws {
@@ -144,11 +147,19 @@ struct DeploymentGuideTests {
         expect(
             warnings,
             contains:
-                "The 'acl.tokens.master' field is deprecated. Use the 'acl.tokens.initial_management' field instead.")
+                "The 'acl.tokens.master' field is deprecated. Use the 'acl.tokens.initial_management' field instead."
+        )
+
         let refusal = "A real Consul refuses this configuration: the `ports.grpc` listener no longer supports TLS."
         expect(warnings.contains { $0.hasPrefix(refusal) })
-        expect(warnings, contains: "The 'ui' field is deprecated. Use the 'ui_config.enabled' field instead.")
-        expect(warnings, contains: "The 'ca_file' field is deprecated. Use the 'tls.defaults.ca_file' field instead.")
+        expect(
+            warnings,
+            contains: "The 'ui' field is deprecated. Use the 'ui_config.enabled' field instead."
+        )
+        expect(
+            warnings,
+            contains: "The 'ca_file' field is deprecated. Use the 'tls.defaults.ca_file' field instead."
+        )
     }
 
     @Test func configMap_startsAServer() throws {
@@ -163,7 +174,8 @@ struct DeploymentGuideTests {
                 "The 'ui' field is deprecated. Use the 'ui_config.enabled' field instead.",
                 "bootstrap_expect > 0: expecting 3 servers",
                 "No effect on a simulated agent, see docs/compatibility.md: ports.grpc",
-            ])
+            ]
+        )
     }
 
     @Test func tuningFile_isApplied_withWarningsAboutUnusedSettings() throws {
@@ -180,7 +192,8 @@ struct DeploymentGuideTests {
                     + "\"limits.http_max_conns_per_client_tls\". Here the key has no effect.",
                 "A real Consul refuses this configuration: it does not know the key \"audit.file_path\". "
                     + "Here the key is the path of an audit.sink.",
-            ])
+            ]
+        )
     }
 
     @Test func blocksAndDefinitions_ofHCL_readAsTheirJSON() throws {
@@ -197,12 +210,19 @@ struct DeploymentGuideTests {
             """
         expectEqual(
             refusal(["-dev"], hcl: [hcl]),
-            "failed to parse 0.hcl: 1 error occurred:\n\t* invalid config key service.check_more\n\n")
-        let known = hcl.split(separator: "\n").filter { !$0.contains("check_more") }.joined(separator: "\n")
-        let configuration = try load(["-dev"], hcl: [known, "services { name = \"a\" } services { name = \"b\" }"])
-            .configuration
+            "failed to parse 0.hcl: 1 error occurred:\n\t* invalid config key service.check_more\n\n"
+        )
+
+        let known = hcl.split(separator: "\n")
+            .filter { !$0.contains("check_more") }
+            .joined(separator: "\n")
+        let configuration = try load(
+            ["-dev"],
+            hcl: [known, "services { name = \"a\" } services { name = \"b\" }"]
+        ).configuration
         expectEqual(configuration.dns.serviceTTL, ["*": .seconds(5), "web": .seconds(1)])
         expectEqual(configuration.services.count, 3)
+
         let web = try load(
             ["-dev"],
             json: [
@@ -223,16 +243,22 @@ struct DeploymentGuideTests {
             "limits { kv_max_value_size = -5 }",
             "'limits.kv_max_value_size' cannot parse value as 'uint64': -5 overflows uint"
         ),
-    ]) func wrongTypes_ofHCL_areRefusedAsGoDoes(_ hcl: String, _ point: String) {
+    ])
+    func wrongTypes_ofHCL_areRefusedAsGoDoes(_ hcl: String, _ point: String) {
         expectEqual(
             refusal(["-dev"], hcl: [hcl]),
-            "failed to parse 0.hcl: decoding failed due to the following error(s):\n\n" + point)
+            "failed to parse 0.hcl: decoding failed due to the following error(s):\n\n" + point
+        )
     }
 
     @Test func fragments_ofFlags_winOverOtherFlags() throws {
-        try expectEqual(load(["-dev", "-node=a", "-hcl", "node_name = \"b\""]).configuration.identity.nodeName, "b")
+        try expectEqual(
+            load(["-dev", "-node=a", "-hcl", "node_name = \"b\""]).configuration.identity.nodeName,
+            "b"
+        )
         expectEqual(
             refusal(["-dev", "-hcl", "x = 1"]),
-            "failed to parse flags-0.hcl: 1 error occurred:\n\t* invalid config key x\n\n")
+            "failed to parse flags-0.hcl: 1 error occurred:\n\t* invalid config key x\n\n"
+        )
     }
 }

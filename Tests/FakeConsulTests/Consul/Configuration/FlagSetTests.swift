@@ -7,7 +7,8 @@ import Testing
 
 struct FlagSetTests {
     static let flags = FlagSet([
-        FlagSet.Flag("name", "A value."), FlagSet.Flag("all", isSwitch: true, "A switch."),
+        FlagSet.Flag("name", "A value."),
+        FlagSet.Flag("all", isSwitch: true, "A switch."),
         FlagSet.Flag("addr", "The `address` of the agent."),
         FlagSet.Flag("format", placeholder: "string", standard: "\"pretty\"", "How to print."),
         FlagSet.Flag("x", isSwitch: true, "X."),
@@ -16,16 +17,20 @@ struct FlagSetTests {
     @Test func usage_wrapsTheHelp() {
         expectEqual(
             FlagSet([Self.flags.flags[0], Self.flags.flags[1]]).section("Command Options"),
-            "Command Options\n\n  -addr=<address>\n     The `address` of the agent." + "\n\n  -all\n     A switch.")
+            "Command Options\n\n  -addr=<address>\n     The `address` of the agent." + "\n\n  -all\n     A switch."
+        )
     }
 
     @Test func unknownFlag_hasAHint() {
         let flags = FlagSet(["sim-servers", "server", "sim-clients", "client"].map { FlagSet.Flag($0, "") })
         let hints = ["--servers", "-clients", "-clint", "-blob"].map { argument in
-            do throws(FlagSet.Refusal) { return try flags.parse([argument, "3"]) { _, _ in }.first } catch {
+            do throws(FlagSet.Refusal) {
+                return try flags.parse([argument, "3"]) { _, _ in }.first
+            } catch {
                 return flags.hint(for: error)
             }
         }
+
         let expected = ["sim-servers", "sim-clients", "client"].map { "; did you mean -\($0)?" }
         expectEqual(hints, expected + [nil])
     }
@@ -46,7 +51,8 @@ struct FlagSetTests {
                 \tA value.
               -x\tX.
 
-            """)
+            """
+        )
     }
 
     @Test func parse_handsFlagsOnInOrder() throws {

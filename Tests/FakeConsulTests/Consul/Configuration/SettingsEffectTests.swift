@@ -30,9 +30,11 @@ struct SettingsEffectTests {
             let body = #"{"Node":"n","Address":"1.1.1.1","Service":{"Service":"web","ID":"\#(service)"}}"#
             _ = world.send("PUT", "/v1/catalog/register", body: Array(body.utf8))
         }
+
         func count() -> Int {
             JSONValue.reading(world.send("GET", "/v1/catalog/service/web?cached").body)?.elements.count ?? -1
         }
+
         for (service, late) in [("a", 0), ("b", 1)] {
             expectEqual(count(), late)
             register(service)
@@ -55,7 +57,10 @@ struct SettingsEffectTests {
     }
 
     @Test func gossipSettings_changeTheSpreadTime() throws {
-        let slow = try load(["-data-dir=/d"], json: [#"{"gossip_lan":{"gossip_interval":"2s","gossip_nodes":1}}"#])
+        let slow = try load(
+            ["-data-dir=/d"],
+            json: [#"{"gossip_lan":{"gossip_interval":"2s","gossip_nodes":1}}"#]
+        )
         expectEqual(GossipTimings(lan: slow.configuration).gossipSpread, .seconds(7))
         expectEqual(GossipTimings(lan: AgentConfiguration()), .lan)
     }
@@ -69,6 +74,7 @@ struct SettingsEffectTests {
             [
                 "No effect on a simulated agent, see docs/compatibility.md: ports.grpc, "
                     + "tls.internal_rpc.verify_server_hostname"
-            ])
+            ]
+        )
     }
 }

@@ -12,22 +12,33 @@ struct DNSAccessTests {
             json: """
                 {"acl": {"enabled": true, "default_policy": "\(policy)",
                  "tokens": {"initial_management": "11111111-1111-1111-1111-111111111111", "default": "\(token)"}}}
-                """)
+                """
+        )
+
         let service = #"{"Service": "web", "Port": 80, "Address": "10.7.0.1"}"#
         let body = #"{"Node": "n1", "Address": "10.0.0.1", "Service": \#(service)}"#
         let token = [("X-Consul-Token", "11111111-1111-1111-1111-111111111111")]
-        expectEqual(world.send("PUT", "/v1/catalog/register", headers: token, body: Array(body.utf8)).status, .ok)
+        expectEqual(
+            world.send("PUT", "/v1/catalog/register", headers: token, body: Array(body.utf8)).status,
+            .ok
+        )
+
         return world
     }
 
     private static let names: [(String, DNSType)] = [
-        ("web.service.consul", .a), ("web.service.consul", .srv), ("n1.node.consul", .a),
-        ("1.0.0.10.in-addr.arpa", .ptr), ("1.0.7.10.in-addr.arpa", .ptr),
+        ("web.service.consul", .a),
+        ("web.service.consul", .srv),
+        ("n1.node.consul", .a),
+        ("1.0.0.10.in-addr.arpa", .ptr),
+        ("1.0.7.10.in-addr.arpa", .ptr),
     ]
 
     @Test func managementToken_seesAllNames() throws {
         let world = try world(token: "11111111-1111-1111-1111-111111111111")
-        for (name, type) in Self.names { expectEqual(world.ask(name, type).answers.count, 1, "\(name)") }
+        for (name, type) in Self.names {
+            expectEqual(world.ask(name, type).answers.count, 1, "\(name)")
+        }
     }
 
     @Test func missingToken_seesNothing_withPolicyDeny() throws {
@@ -37,12 +48,15 @@ struct DNSAccessTests {
             expect(reply.answers.isEmpty, "\(name)")
             expectEqual(reply.code, .nameError, "\(name)")
         }
+
         expect(world.ask("consul", .ns).answers.isEmpty)
     }
 
     @Test func missingToken_seesAllNames_withPolicyAllow() throws {
         let world = try world(token: "", policy: "allow")
-        for (name, type) in Self.names { expectEqual(world.ask(name, type).answers.count, 1, "\(name)") }
+        for (name, type) in Self.names {
+            expectEqual(world.ask(name, type).answers.count, 1, "\(name)")
+        }
     }
 
     @Test func unknownTokens_areAFailure() throws {

@@ -35,6 +35,7 @@ struct DNSClusterTests {
     @Test func withoutQuorum_answersAreUnchanged() throws {
         let lab = lab()
         loseQuorum(lab)
+
         for agent in [0, 3] {
             for name in ["web.service.consul", "n1.node.consul", "consul.service.consul"] {
                 let (reply, after) = try require(lab.askDNS(name, at: agent))
@@ -43,6 +44,7 @@ struct DNSClusterTests {
                 expect(reply.flags.contains(.authoritative))
                 expectLessThan(after, .seconds(1))
             }
+
             expectEqual(lab.askDNS("none.service.consul", at: agent)?.reply.code, .nameError)
         }
     }
@@ -50,6 +52,7 @@ struct DNSClusterTests {
     @Test func withoutQuorum_staleAnswersForbidden_isAFailureAfterTheHold() throws {
         let lab = lab(#""dns_config": {"allow_stale": false}"#)
         loseQuorum(lab)
+
         for name in ["web.service.consul", "none.service.consul", "n1.node.consul"] {
             let (reply, after) = try require(lab.askDNS(name, at: 0))
             expectEqual(reply.code, .serverFailure)
@@ -57,6 +60,7 @@ struct DNSClusterTests {
             expectGreaterThan(after, .seconds(6))
             expectLessThan(after, .seconds(20))
         }
+
         let (zone, _) = try require(lab.askDNS("consul", .soa, at: 0))
         expectEqual(zone.code, .noError)
         expectEqual(zone.answers.count, 1)
@@ -65,7 +69,10 @@ struct DNSClusterTests {
 
     @Test func withoutServers_clientAgentsFailAtOnce() throws {
         let lab = lab()
-        for server in lab.servers { lab.crash(server) }
+        for server in lab.servers {
+            lab.crash(server)
+        }
+
         lab.run(for: .seconds(2))
         let (reply, after) = try require(lab.askDNS("web.service.consul", at: 3))
         expectEqual(reply.code, .serverFailure)
@@ -73,6 +80,7 @@ struct DNSClusterTests {
         expectLessThan(after, .seconds(12))
         expectEqual(reply.flags, [.response, .authoritative, .recursionDesired])
         expectEqual(lab.askDNS("consul", .soa, at: 3)?.reply.code, .noError)
+
         let servers = try require(lab.askDNS("consul", .ns, at: 3)?.reply)
         expectEqual(servers.code, .noError)
         expect(servers.answers.isEmpty)
@@ -81,27 +89,41 @@ struct DNSClusterTests {
     @Test func cache_answersWhereNoServerCan() throws {
         let lab = lab(#""dns_config": {"use_cache": true}"#)
         expectEqual(lab.askDNS("web.service.consul", at: 3)?.reply.answers.count, 1)
-        for server in lab.servers { lab.crash(server) }
+
+        for server in lab.servers {
+            lab.crash(server)
+        }
+
         lab.run(for: .seconds(2))
         expectEqual(lab.askDNS("web.service.consul", at: 3)?.reply.answers.count, 1)
         expectEqual(lab.askDNS("other.service.consul", at: 3)?.reply.code, .serverFailure)
     }
 
     /// Consul refreshes everything in its cache except for prepared queries.
-    @Test(arguments: [("", 1, true), (#", "cache_max_age": "10s""#, 2, false)]) func preparedQuery_agesInTheCache(
-        setting: String, count: Int, isAnsweredWithoutServers: Bool
-    ) {
+    @Test(arguments: [("", 1, true), (#", "cache_max_age": "10s""#, 2, false)])
+    func preparedQuery_agesInTheCache(setting: String, count: Int, isAnsweredWithoutServers: Bool) {
         let lab = lab(#""dns_config": {"use_cache": true\#(setting)}"#)
-        expectEqual(lab.ask("POST", "/v1/query", #"{"Name": "q", "Service": {"Service": "web"}}"#, at: 0).status, 200)
+        expectEqual(
+            lab.ask("POST", "/v1/query", #"{"Name": "q", "Service": {"Service": "web"}}"#, at: 0).status,
+            200
+        )
+
         lab.run(for: .seconds(1))
         expectEqual(lab.askDNS("q.query.consul", at: 3)?.reply.answers.count, 1)
+
         let body = #"{"Node": "n2", "Address": "10.0.0.2", "Service": {"Service": "web", "Port": 80}}"#
         expectEqual(lab.ask("PUT", "/v1/catalog/register", body, at: 0).status, 200)
+
         lab.run(for: .seconds(1))
         expectEqual(lab.askDNS("q.query.consul", at: 3)?.reply.answers.count, 1)
+
         lab.run(for: .seconds(20))
         expectEqual(lab.askDNS("q.query.consul", at: 3)?.reply.answers.count, count)
-        for server in lab.servers { lab.crash(server) }
+
+        for server in lab.servers {
+            lab.crash(server)
+        }
+
         lab.run(for: .seconds(20))
         expectEqual(lab.askDNS("q.query.consul", at: 3)?.reply.code == .noError, isAnsweredWithoutServers)
     }
@@ -127,11 +149,13 @@ struct DNSClusterTests {
         let lab = lab()
         let failing = try lab.cluster.inject(Injection(.gray(.named("c1"), .error("boom"))))
         expectEqual(lab.askDNS("web.service.consul", at: 3)?.reply.code, .serverFailure)
+
         lab.cluster.undo(failing.id)
         let slow = try lab.cluster.inject(Injection(.gray(.named("c1"), .stall(.seconds(3)))))
         let (reply, after) = try require(lab.askDNS("web.service.consul", at: 3))
         expectEqual(reply.answers.count, 1)
         expectAtLeast(after, .seconds(3))
+
         lab.cluster.undo(slow.id)
     }
 

@@ -13,11 +13,19 @@ struct DNSGateTests {
     }
 
     private func refusal(_ change: (inout [UInt8]) -> Void) throws -> DNSMessage? {
-        if case .refused(let message) = try receive(change) { message } else { nil }
+        if case .refused(let message) = try receive(change) {
+            message
+        } else {
+            nil
+        }
     }
 
     @Test func answersAndHalfHeaders_areIgnored() throws {
-        for change: (inout [UInt8]) -> Void in [{ $0[2] |= 0x80 }, { $0 = Array($0.prefix(11)) }, { $0 = [] }] {
+        for change: (inout [UInt8]) -> Void in [
+            { $0[2] |= 0x80 },
+            { $0 = Array($0.prefix(11)) },
+            { $0 = [] },
+        ] {
             guard case .ignored = try receive(change) else {
                 Issue.record("not ignored")
                 continue
@@ -54,6 +62,7 @@ struct DNSGateTests {
         func route(_ name: String, _ type: DNSType = .a) -> DNSGate.Route {
             DNSGate.route(DNSQuestion(name: DNSName(name), type: type), settings)
         }
+
         expectEqual(route("web.service.CONSUL"), .zone)
         expectEqual(route("consul"), .zone)
         expectEqual(route("x.alt.consul"), .zone)

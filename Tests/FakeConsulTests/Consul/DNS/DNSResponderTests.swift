@@ -10,37 +10,56 @@ struct DNSDeskTests {
     private func world(_ json: String = "{}", _ registrations: String...) throws -> TestWorld {
         let world = try TestWorld(json: json)
         for body in registrations {
-            expectEqual(world.send("PUT", "/v1/catalog/register", body: Array(body.utf8)).status, .ok, "\(body)")
+            expectEqual(
+                world.send("PUT", "/v1/catalog/register", body: Array(body.utf8)).status,
+                .ok,
+                "\(body)"
+            )
         }
+
         return world
     }
 
-    private func texts(_ records: [DNSRecord]) -> [String] { records.map(\.text).sorted() }
+    private func texts(_ records: [DNSRecord]) -> [String] {
+        records.map(\.text).sorted()
+    }
 
     // MARK: Services
 
     @Test func externalService_isACNAME_withTheAddressesBehindIt() throws {
         let world = try world(
-            "{}", #"{"Node": "ext", "Address": "www.google.com", "Service": {"Service": "search", "Port": 80}}"#,
+            "{}",
+            #"{"Node": "ext", "Address": "www.google.com", "Service": {"Service": "search", "Port": 80}}"#,
             #"{"Node": "n1", "Address": "10.0.0.1", "Service": {"Service": "web", "Address": "n2.node.consul"}}"#,
-            #"{"Node": "n2", "Address": "10.0.0.2"}"#)
+            #"{"Node": "n2", "Address": "10.0.0.2"}"#
+        )
         expectEqual(
-            texts(world.ask("search.service.consul").answers), ["search.service.consul. 0 CNAME www.google.com."])
+            texts(world.ask("search.service.consul").answers),
+            ["search.service.consul. 0 CNAME www.google.com."]
+        )
+
         let service = world.ask("search.service.consul", .srv)
         expectEqual(texts(service.answers), ["search.service.consul. 0 SRV 1 1 80 www.google.com."])
         expect(service.additionals.allSatisfy { $0.type == .txt })
+
         // Names of the zone are looked up in the catalog.
         expectEqual(
             texts(world.ask("web.service.consul").answers),
-            ["n2.node.consul. 0 A 10.0.0.2", "web.service.consul. 0 CNAME n2.node.consul."])
-        expectEqual(texts(world.ask("ext.node.consul").answers), ["ext.node.consul. 0 CNAME www.google.com."])
+            ["n2.node.consul. 0 A 10.0.0.2", "web.service.consul. 0 CNAME n2.node.consul."]
+        )
+        expectEqual(
+            texts(world.ask("ext.node.consul").answers),
+            ["ext.node.consul. 0 CNAME www.google.com."]
+        )
     }
 
     @Test func circularCNAMEs_end() throws {
         let world = try world(
             "{}",
             #"{"Node": "n1", "Address": "b.node.consul", "Service": {"Service": "a", "Address": "b.service.consul"}}"#,
-            #"{"Node": "n2", "Address": "a.node.consul", "Service": {"Service": "b", "Address": "a.service.consul"}}"#)
+            #"{"Node": "n2", "Address": "a.node.consul", "Service": {"Service": "b", "Address": "a.service.consul"}}"#
+        )
+
         let reply = world.ask("a.service.consul", isTCP: true)
         expectEqual(reply.answers.count, 4)
         expect(reply.answers.allSatisfy { $0.type == .cname })
@@ -50,7 +69,8 @@ struct DNSDeskTests {
     @Test func serviceWithItsOwnDNSName_hasItsNodesAddress() throws {
         let world = try world(
             "{}",
-            #"{"Node": "n1", "Address": "10.0.0.1", "Service": {"Service": "web", "Address": "web.service.consul"}}"#)
+            #"{"Node": "n1", "Address": "10.0.0.1", "Service": {"Service": "web", "Address": "web.service.consul"}}"#
+        )
         expectEqual(texts(world.ask("web.service.consul").answers), ["web.service.consul. 0 A 10.0.0.1"])
     }
 
@@ -64,13 +84,15 @@ struct DNSDeskTests {
             #"""
             {"Node": "n2", "Address": "10.0.0.2",
              "Service": {"Service": "web", "Port": 2, "Weights": {"Passing": 10, "Warning": 3}}}
-            """#)
+            """#
+        )
         expectEqual(
             texts(world.ask("web.service.consul", .srv).answers),
             [
                 "web.service.consul. 0 SRV 1 10 2 n2.node.dc1.consul.",
                 "web.service.consul. 0 SRV 1 3 1 n1.node.dc1.consul.",
-            ])
+            ]
+        )
     }
 
     @Test func maintenanceAndCriticalChecks_takeInstancesOut() throws {
@@ -79,16 +101,19 @@ struct DNSDeskTests {
             #"""
             {"Node": "n1", "Address": "10.0.0.1", "Service": {"Service": "web"},
              "Check": {"CheckID": "_node_maintenance", "Name": "m", "Status": "critical"}}
-            """#)
+            """#
+        )
         expectEqual(world.ask("web.service.consul").code, .nameError)
         expectEqual(world.ask("n1.node.consul").answers.count, 1)
     }
 
     @Test func sharedAddress_isListedOnce_butEveryPort() throws {
         let world = try world(
-            "{}", #"{"Node": "n1", "Address": "10.0.0.1", "Service": {"ID": "a", "Service": "web", "Port": 1}}"#,
+            "{}",
+            #"{"Node": "n1", "Address": "10.0.0.1", "Service": {"ID": "a", "Service": "web", "Port": 1}}"#,
             #"{"Node": "n1", "Address": "10.0.0.1", "Service": {"ID": "b", "Service": "web", "Port": 2}}"#,
-            #"{"Node": "n1", "Address": "10.0.0.1", "Service": {"ID": "c", "Service": "web", "Port": 2}}"#)
+            #"{"Node": "n1", "Address": "10.0.0.1", "Service": {"ID": "c", "Service": "web", "Port": 2}}"#
+        )
         expectEqual(world.ask("web.service.consul").answers.count, 1)
         expectEqual(world.ask("web.service.consul", .srv).answers.count, 2)
     }
@@ -100,10 +125,20 @@ struct DNSDeskTests {
             {"Node": "n1", "Address": "10.0.0.1", "TaggedAddresses": {"lan_ipv6": "2001:db8::1"},
              "Service": {"Service": "web", "Address": "10.1.0.1",
              "TaggedAddresses": {"lan_ipv4": {"Address": "10.1.0.1"}, "lan_ipv6": {"Address": "2001:db8::5"}}}}
-            """#)
-        expectEqual(texts(world.ask("web.service.consul", .aaaa).answers), ["web.service.consul. 0 AAAA 2001:db8::5"])
-        expectEqual(texts(world.ask("web.service.consul", .a).answers), ["web.service.consul. 0 A 10.1.0.1"])
-        expectEqual(texts(world.ask("n1.node.consul", .aaaa).answers), ["n1.node.consul. 0 AAAA 2001:db8::1"])
+            """#
+        )
+        expectEqual(
+            texts(world.ask("web.service.consul", .aaaa).answers),
+            ["web.service.consul. 0 AAAA 2001:db8::5"]
+        )
+        expectEqual(
+            texts(world.ask("web.service.consul", .a).answers),
+            ["web.service.consul. 0 A 10.1.0.1"]
+        )
+        expectEqual(
+            texts(world.ask("n1.node.consul", .aaaa).answers),
+            ["n1.node.consul. 0 AAAA 2001:db8::1"]
+        )
     }
 
     @Test func order_isDrawn_andTheSameForASeed() throws {
@@ -115,6 +150,7 @@ struct DNSDeskTests {
             }
             return (0..<20).map { _ in world.ask("web.service.consul").answers.map(\.text) }
         }
+
         let first = try orders(1)
         expectEqual(Set(first).count, 6)
         try expectEqual(orders(1), first)
@@ -125,13 +161,28 @@ struct DNSDeskTests {
 
     @Test func names_mayContainTheDatacenter() throws {
         let world = try world(
-            "{}", #"{"Node": "n.1", "Address": "10.0.0.1", "Service": {"Service": "web", "Tags": ["a.b"]}}"#)
+            "{}",
+            #"{"Node": "n.1", "Address": "10.0.0.1", "Service": {"Service": "web", "Tags": ["a.b"]}}"#
+        )
+
         for name in [
-            "web.service.dc1.dc.consul", "a.b.web.service.consul", "web.service.dc1.consul", "n.1.node.dc1.dc.consul",
-        ] { expectEqual(world.ask(name).answers.count, 1, "\(name)") }
-        for name in ["web.service.x.y.consul", "web.service.a.b.c.consul", "n.1.node.p1.peer.consul", "node.consul"] {
+            "web.service.dc1.dc.consul",
+            "a.b.web.service.consul",
+            "web.service.dc1.consul",
+            "n.1.node.dc1.dc.consul",
+        ] {
+            expectEqual(world.ask(name).answers.count, 1, "\(name)")
+        }
+
+        for name in [
+            "web.service.x.y.consul",
+            "web.service.a.b.c.consul",
+            "n.1.node.p1.peer.consul",
+            "node.consul",
+        ] {
             expectEqual(world.ask(name).code, .nameError, "\(name)")
         }
+
         expectEqual(world.ask("_web._tcp.consul", .srv).answers.count, 1)
         expectEqual(world.ask("_web._tcp.consul", .a).code, .nameError)
     }
@@ -139,7 +190,9 @@ struct DNSDeskTests {
     @Test func otherDomains_areServedAsTheyAreAsked() throws {
         let world = try world(
             #"{"domain": "test", "alt_domain": "alt.test"}"#,
-            #"{"Node": "n1", "Address": "10.0.0.1", "Service": {"Service": "web", "Port": 1}}"#)
+            #"{"Node": "n1", "Address": "10.0.0.1", "Service": {"Service": "web", "Port": 1}}"#
+        )
+
         let target = { (domain: String) in "web.service.\(domain). 0 SRV 1 1 1 n1.node.dc1.\(domain)." }
         expectEqual(texts(world.ask("web.service.test", .srv).answers), [target("test")])
         expectEqual(texts(world.ask("web.service.alt.test", .srv).answers), [target("alt.test")])
@@ -163,9 +216,12 @@ struct DNSDeskTests {
     @Test func reverseNames_ofIPv6AndOfServices() throws {
         let world = try world(
             "{}",
-            #"{"Node": "n6", "Address": "2001:db8::567:89ab", "Service": {"Service": "six", "Address": "fd00::1"}}"#)
+            #"{"Node": "n6", "Address": "2001:db8::567:89ab", "Service": {"Service": "six", "Address": "fd00::1"}}"#
+        )
+
         let name = DNSReverse.name(of: try require(IPAddress("2001:db8::567:89ab")))
         expectEqual(texts(world.ask(name, .ptr).answers), ["\(name) 0 PTR n6.node.dc1.consul."])
+
         let service = DNSReverse.name(of: try require(IPAddress("fd00::1")))
         expectEqual(texts(world.ask(service, .ptr).answers), ["\(service) 0 PTR six.service.dc1.consul."])
     }
@@ -173,10 +229,17 @@ struct DNSDeskTests {
     @Test func subnets_areEchoed_withTheScopeThatHolds() throws {
         let world = try world()
         var request = DNSSamples.question("consul.service.consul")
-        let subnet = DNSClientSubnet(family: 1, sourceLength: 24, scopeLength: 0, address: IPAddress(v4: 0xc000_0200))
+        let subnet = DNSClientSubnet(
+            family: 1,
+            sourceLength: 24,
+            scopeLength: 0,
+            address: IPAddress(v4: 0xc000_0200)
+        )
+
         var options = DNSRecord(.root, .opt, ttl: 0, .options([.subnet(subnet)]))
         options.recordClass = 1232
         request.additionals = [options]
+
         for (name, scope) in [("consul.service.consul", 0), ("nope.query.consul", 0)] as [(String, UInt8)] {
             request.questions[0].name = DNSName(name)
             let packet = try require(DNSEncoder.encode(request, compresses: false))
@@ -190,8 +253,16 @@ struct DNSDeskTests {
     @Test func answer_isOmitted_whenItCannotBeEncoded() throws {
         let node = String(repeating: "x", count: 64)
         let world = try world(
-            "{}", #"{"Node": "\#(node)", "Address": "10.0.0.1", "Service": {"Service": "web", "Port": 1}}"#)
-        let packet = try require(DNSEncoder.encode(DNSSamples.question("web.service.consul", .srv), compresses: false))
+            "{}",
+            #"{"Node": "\#(node)", "Address": "10.0.0.1", "Service": {"Service": "web", "Port": 1}}"#
+        )
+
+        let packet = try require(
+            DNSEncoder.encode(
+                DNSSamples.question("web.service.consul", .srv),
+                compresses: false
+            )
+        )
         expectEqual(world.sendDNS(packet), .some(nil))
         expectEqual(world.ask("web.service.consul").answers.count, 1)
     }
@@ -200,7 +271,13 @@ struct DNSDeskTests {
 
     @Test func dnsFailures_haveTheirResponseCodes() throws {
         let world = try world()
-        let packet = try require(DNSEncoder.encode(DNSSamples.question("consul.service.consul"), compresses: false))
+        let packet = try require(
+            DNSEncoder.encode(
+                DNSSamples.question("consul.service.consul"),
+                compresses: false
+            )
+        )
+
         for (failure, code, flags) in [
             (Failure.dnsFails, DNSResponseCode.serverFailure, DNSMessage.Flags.response),
             (.dnsNXDomain, .nameError, [.response, .authoritative]),
@@ -214,8 +291,10 @@ struct DNSDeskTests {
             expect(reply.answers.isEmpty, "\(failure.name)")
             world.end(setup)
         }
+
         let silence = try world.produce(.dnsSilence)
         expectEqual(world.sendDNS(packet), .some(nil))
+
         world.end(silence)
         expectEqual(world.ask("consul.service.consul").answers.count, 1)
     }

@@ -9,25 +9,37 @@ struct AutopilotMonitorTests {
     private let start = Instant(nanoseconds: 0)
     private var autopilot = AutopilotMonitor(startedAt: Instant(nanoseconds: 0))
 
-    private func id(_ number: Int) -> ServerID { ServerID("s\(number)") }
+    private func id(_ number: Int) -> ServerID {
+        ServerID("s\(number)")
+    }
 
     private func group(_ suffrages: RaftServer.Suffrage...) -> RaftConfiguration {
         RaftConfiguration(
             servers: suffrages.enumerated().map { number, suffrage in
                 RaftServer(suffrage: suffrage, id: id(number + 1), address: "127.0.0.\(number + 1):8300")
-            })
+            }
+        )
     }
 
     private func known(_ statuses: AutopilotState.NodeStatus?...) -> [AutopilotMonitor.Known] {
         statuses.enumerated().compactMap { number, status in
             guard let status else { return nil }
+
             let name = "s\(number + 1)"
-            return AutopilotMonitor.Known(id: id(number + 1), name: name, status: status, version: "1.16.4", meta: nil)
+            return AutopilotMonitor.Known(
+                id: id(number + 1),
+                name: name,
+                status: status,
+                version: "1.16.4",
+                meta: nil
+            )
         }
     }
 
     private func findings(
-        _ raft: RaftConfiguration, _ known: [AutopilotMonitor.Known], leader: Int? = 1,
+        _ raft: RaftConfiguration,
+        _ known: [AutopilotMonitor.Known],
+        leader: Int? = 1,
         indexes: [LogIndex?] = [300, 300, 300]
     ) -> AutopilotMonitor.Findings {
         var statistics: [ServerID: AutopilotState.Statistics] = [:]
@@ -35,9 +47,14 @@ struct AutopilotMonitorTests {
             guard let index else { continue }
             statistics[id(number + 1)] = AutopilotState.Statistics(lastContact: .zero, lastTerm: 2, lastIndex: index)
         }
+
         return AutopilotMonitor.Findings(
-            configuration: AutopilotConfiguration(), raft: raft, known: known, leader: leader.map(id),
-            statistics: statistics)
+            configuration: AutopilotConfiguration(),
+            raft: raft,
+            known: known,
+            leader: leader.map(id),
+            statistics: statistics
+        )
     }
 
     @Test mutating func healthyGroup_toleratesTheLossOfOne() {
@@ -64,22 +81,32 @@ struct AutopilotMonitorTests {
         autopilot.update(findings(raft, all), at: start)
         autopilot.update(findings(raft, all, indexes: [301, 300, nil]), at: start + .seconds(2))
         expect(autopilot.state.isHealthy)
+
         autopilot.update(findings(raft, all, indexes: [900, 900, nil]), at: start + .seconds(4))
         expectEqual(autopilot.state.server(id(3))?.isHealthy, false)
     }
 
     @Test mutating func servers_areUnhealthy_withoutALeader() {
-        autopilot.update(findings(group(.voter, .voter, .voter), known(.alive, .alive, .alive), leader: nil), at: start)
+        autopilot.update(
+            findings(group(.voter, .voter, .voter), known(.alive, .alive, .alive), leader: nil),
+            at: start
+        )
         expect(autopilot.state.servers.allSatisfy { !$0.isHealthy })
     }
 
     @Test mutating func beats_countFromTheStartOfTheProcess() {
         autopilot = AutopilotMonitor(startedAt: start + .milliseconds(700))
         let now = start + .seconds(23)
-        expectEqual(autopilot.nextBeat(of: AutopilotMonitor.updateInterval, after: now), start + .milliseconds(24_700))
         expectEqual(
-            autopilot.nextBeat(of: AutopilotMonitor.reconcileInterval, after: now), start + .milliseconds(30_700))
+            autopilot.nextBeat(of: AutopilotMonitor.updateInterval, after: now),
+            start + .milliseconds(24_700)
+        )
+        expectEqual(
+            autopilot.nextBeat(of: AutopilotMonitor.reconcileInterval, after: now),
+            start + .milliseconds(30_700)
+        )
         expect(autopilot.isDue(at: now))
+
         autopilot.update(findings(group(.voter), known(.alive)), at: now)
         expect(!autopilot.isDue(at: now + .seconds(1)))
         expect(autopilot.isDue(at: now + .seconds(2)))
@@ -96,7 +123,10 @@ struct AutopilotMonitorTests {
     }
 
     @Test mutating func nonvoter_getsAVoteAtOnce_whileAutopilotIsNew() {
-        autopilot.update(findings(group(.voter, .voter, .nonvoter), known(.alive, .alive, .alive)), at: start)
+        autopilot.update(
+            findings(group(.voter, .voter, .nonvoter), known(.alive, .alive, .alive)),
+            at: start
+        )
         expectEqual(autopilot.promotions(AutopilotConfiguration(), at: start + .seconds(3)), [id(3)])
     }
 
@@ -121,14 +151,25 @@ struct AutopilotMonitorTests {
         let dead = known(.alive, .failed, .alive)
         var configuration = AutopilotConfiguration()
         configuration.minQuorum = 3
-        expectEqual(AutopilotMonitor.removals(from: raft, known: dead, configuration), AutopilotMonitor.Removals())
+        expectEqual(
+            AutopilotMonitor.removals(from: raft, known: dead, configuration),
+            AutopilotMonitor.Removals()
+        )
+
         configuration.minQuorum = 0
         configuration.cleanupDeadServers = false
-        expectEqual(AutopilotMonitor.removals(from: raft, known: dead, configuration), AutopilotMonitor.Removals())
+        expectEqual(
+            AutopilotMonitor.removals(from: raft, known: dead, configuration),
+            AutopilotMonitor.Removals()
+        )
     }
 
     @Test mutating func health_isWrittenAsConsulDoes() {
-        autopilot.update(findings(group(.voter), known(.alive), indexes: [4]), at: start + .milliseconds(2_600))
+        autopilot.update(
+            findings(group(.voter), known(.alive), indexes: [4]),
+            at: start + .milliseconds(2_600)
+        )
+
         var json = JSONWriter(pretty: false)
         autopilot.state.writeHealth(to: &json)
         expectEqual(
@@ -137,7 +178,8 @@ struct AutopilotMonitorTests {
             {"Healthy":true,"FailureTolerance":0,"Servers":[{"ID":"s1","Name":"s1","Address":"127.0.0.1:8300",\
             "SerfStatus":"alive","Version":"1.16.4","Leader":true,"LastContact":"0s","LastTerm":2,"LastIndex":4,\
             "Healthy":true,"Voter":true,"StableSince":"1970-01-01T00:00:02Z"}]}
-            """)
+            """
+        )
     }
 
     @Test func unknownGroup_hasNoServers() {

@@ -13,8 +13,13 @@ struct MemberReconciliationTests {
     init() throws {
         leader = try TestLeader()
         leader.group.servers = [
-            RaftServer(suffrage: .voter, id: ServerID(leader.identity.nodeID), address: leader.identity.serverAddress)
+            RaftServer(
+                suffrage: .voter,
+                id: ServerID(leader.identity.nodeID),
+                address: leader.identity.serverAddress
+            )
         ]
+
         autopilot = AutopilotRounds(of: leader)
         duty = MemberReconciliation(of: leader, autopilot)
         leader.members = [(leader.identity, .alive)]
@@ -31,8 +36,10 @@ struct MemberReconciliationTests {
     }
 
     @Test func secondServerThatElectedItself_staysOutsideOfTheGroup() {
-        var (first, second) = (leader.identity, member("s2", isServer: true))
-        (first.bootstrapsAlone, second.bootstrapsAlone) = (true, true)
+        var first = leader.identity
+        var second = member("s2", isServer: true)
+        first.bootstrapsAlone = true
+        second.bootstrapsAlone = true
         leader.members = [(first, .alive), (second, .alive)]
         leader.begin(duty)
         duty.memberChanged(second, to: .alive)
@@ -55,8 +62,10 @@ struct MemberReconciliationTests {
         let client = member("c1")
         duty.memberChanged(client, to: .alive)
         expectEqual(health("c1"), .passing)
+
         duty.memberChanged(client, to: .failed)
         expectEqual(health("c1"), .critical)
+
         duty.memberChanged(client, to: .left)
         expectNil(leader.store.catalog.node(named: "c1"))
     }
@@ -74,10 +83,17 @@ struct MemberReconciliationTests {
         let server = member("s2", isServer: true)
         leader.knownServers = [leader.identity, server].map { identity in
             AutopilotMonitor.Known(
-                id: ServerID(identity.nodeID), name: identity.nodeName, status: .alive, version: "", meta: nil)
+                id: ServerID(identity.nodeID),
+                name: identity.nodeName,
+                status: .alive,
+                version: "",
+                meta: nil
+            )
         }
+
         duty.memberChanged(server, to: .alive)
         expectEqual(leader.group.server(ServerID(server.nodeID))?.suffrage, .nonvoter)
+
         duty.memberChanged(server, to: .left)
         expectEqual(leader.group.servers.count, 1)
     }
@@ -86,11 +102,18 @@ struct MemberReconciliationTests {
         leader.begin(duty)
         var server = member("s2", isServer: true)
         leader.group.servers.append(
-            RaftServer(suffrage: .nonvoter, id: ServerID(server.nodeID), address: "10.0.0.8:8300"))
+            RaftServer(suffrage: .nonvoter, id: ServerID(server.nodeID), address: "10.0.0.8:8300")
+        )
         leader.knownServers = [server].map { identity in
             AutopilotMonitor.Known(
-                id: ServerID(identity.nodeID), name: identity.nodeName, status: .alive, version: "", meta: nil)
+                id: ServerID(identity.nodeID),
+                name: identity.nodeName,
+                status: .alive,
+                version: "",
+                meta: nil
+            )
         }
+
         server.address = "10.0.0.10"
         duty.memberChanged(server, to: .alive)
         expectEqual(leader.group.server(ServerID(server.nodeID))?.address, server.serverAddress)

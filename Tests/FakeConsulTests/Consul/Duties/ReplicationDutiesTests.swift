@@ -15,7 +15,8 @@ struct ReplicationDutiesTests {
             datacenter = "dc2"
             primary_datacenter = "dc1"
             acl { enabled = true }
-            """)
+            """
+        )
     }
 
     private func policy(_ name: String, _ number: Int) -> ACLPolicy {
@@ -24,7 +25,9 @@ struct ReplicationDutiesTests {
 
     private func tables(_ policies: ACLPolicy...) -> ACLTables {
         var tables = ACLTables()
-        for policy in policies { tables.policies.insert(policy, index: 7) }
+        for policy in policies {
+            tables.policies.insert(policy, index: 7)
+        }
         return tables
     }
 
@@ -34,9 +37,11 @@ struct ReplicationDutiesTests {
         let duty = ACLReplicator(of: leader)
         leader.begin(duty)
         expect(duty.status.lastErrorMessage, contains: "No path to datacenter")
+
         leader.primaryDatacenter.accessControl = PrimaryACLs(tables: tables(policy("a", 1)), isBehind: false)
         leader.advance(by: .seconds(9))
         expect(policies.isEmpty)
+
         leader.advance(by: .seconds(1))
         expectEqual(policies, ["a"])
         expectEqual(duty.status.policyIndex, 7)
@@ -48,6 +53,7 @@ struct ReplicationDutiesTests {
         leader.primaryDatacenter.accessControl = PrimaryACLs(tables: tables(policy("b", 2)), isBehind: false)
         leader.advance(by: .seconds(3600))
         expectEqual(policies, ["a"])
+
         leader.primaryApplies(.acl(ACLCommand(kind: .policy)))
         leader.advance(by: .seconds(1))
         expectEqual(policies, ["b"])
@@ -68,6 +74,7 @@ struct ReplicationDutiesTests {
         let duty = ConfigReplicator(of: leader)
         leader.begin(duty)
         expectEqual(entries, ["a", "b", "default"])
+
         leader.primaryDatacenter.configEntries = .success(([first[1]], 7))
         leader.advance(by: .seconds(1))
         expectEqual(entries, ["b", "default"])
@@ -79,6 +86,7 @@ struct ReplicationDutiesTests {
         leader.primaryDatacenter.configEntries = .success(([entry(.serviceDefaults, "a", modify: 5)], 5))
         leader.advance(by: .seconds(59))
         expect(entries.isEmpty)
+
         leader.advance(by: .seconds(1))
         expectEqual(entries, ["a"])
     }

@@ -17,18 +17,23 @@ struct SessionExpiryTests {
 
     private func create(_ id: String, ttl: String) -> Session {
         var session = Session()
-        (session.id, session.node, session.ttl) = (id, "n", ttl)
+        session.id = id
+        session.node = "n"
+        session.ttl = ttl
         leader.propose(.session(.set(session)))
         return session
     }
 
-    private func isAlive(_ session: Session) -> Bool { leader.store.sessions[session.id] != nil }
+    private func isAlive(_ session: Session) -> Bool {
+        leader.store.sessions[session.id] != nil
+    }
 
     @Test func session_endsAfterTwiceItsTTL() {
         leader.begin(duty)
         let session = create("a", ttl: "10s")
         leader.advance(by: .seconds(19))
         expect(isAlive(session))
+
         leader.advance(by: .seconds(1))
         expect(!isAlive(session))
         expectEqual(duty.count, 0)
@@ -41,6 +46,7 @@ struct SessionExpiryTests {
         duty.restart(session)
         leader.advance(by: .seconds(19))
         expect(isAlive(session))
+
         leader.advance(by: .seconds(1))
         expect(!isAlive(session))
     }
@@ -51,6 +57,7 @@ struct SessionExpiryTests {
         leader.begin(duty)
         leader.advance(by: .seconds(19))
         expect(isAlive(session))
+
         leader.advance(by: .seconds(1))
         expect(!isAlive(session))
     }

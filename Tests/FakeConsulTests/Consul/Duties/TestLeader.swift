@@ -38,7 +38,9 @@ final class TestLeader: Leader {
 
     func begin(_ duties: any LeaderDuty...) {
         self.duties = duties
-        for duty in duties { duty.begin() }
+        for duty in duties {
+            duty.begin()
+        }
     }
 
     func advance(by duration: Duration) {
@@ -50,7 +52,11 @@ final class TestLeader: Leader {
         now = end
     }
 
-    func primaryApplies(_ command: Command) { for duty in duties { duty.primaryApplied(command) } }
+    func primaryApplies(_ command: Command) {
+        for duty in duties {
+            duty.primaryApplied(command)
+        }
+    }
 
     // MARK: Leader
 
@@ -58,30 +64,49 @@ final class TestLeader: Leader {
     var commitIndex: LogIndex { store.appliedIndex }
     var primary: any PrimaryDatacenter { primaryDatacenter }
 
-    func later(_ delay: Duration, _ work: @escaping () -> Void) -> EventID { queue.schedule(at: now + delay, work) }
+    func later(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
+        queue.schedule(at: now + delay, work)
+    }
 
-    func cancel(_ event: EventID) { queue.cancel(event) }
-    func duration(of counted: Duration) -> Duration { counted }
+    func cancel(_ event: EventID) {
+        queue.cancel(event)
+    }
+
+    func duration(of counted: Duration) -> Duration {
+        counted
+    }
 
     func propose(_ command: Command, then proceed: @escaping Completion<CommandResult>) {
         commands.append(command)
         let result = store.apply(command, index: store.appliedIndex + 1, at: now)
-        for duty in duties { duty.applied(command, result) }
+        for duty in duties {
+            duty.applied(command, result)
+        }
         proceed(.success(result))
     }
 
-    func invalidate(session id: String) { propose(.session(.delete(id: id))) }
+    func invalidate(session id: String) {
+        propose(.session(.delete(id: id)))
+    }
 
-    func log(_ level: LogLevel, _ line: AgentLog.Line) { logged.append(line.message) }
+    func log(_ level: LogLevel, _ line: AgentLog.Line) {
+        logged.append(line.message)
+    }
+
     func measure(_ event: Metric.Event, since start: Instant) {}
 
     func changeGroup(_ change: MembershipChange, if isNeeded: @escaping (RaftConfiguration) -> Bool) {
         guard isNeeded(group) else { return }
+
         switch change {
-        case .addVoter(let id, let address): add(RaftServer(suffrage: .voter, id: id, address: address))
-        case .addNonvoter(let id, let address): add(RaftServer(suffrage: .nonvoter, id: id, address: address))
-        case .demoteVoter: break
-        case .remove(let id): group.servers.removeAll { $0.id == id }
+        case .addVoter(let id, let address):
+            add(RaftServer(suffrage: .voter, id: id, address: address))
+        case .addNonvoter(let id, let address):
+            add(RaftServer(suffrage: .nonvoter, id: id, address: address))
+        case .demoteVoter:
+            break
+        case .remove(let id):
+            group.servers.removeAll { $0.id == id }
         }
     }
 
@@ -91,7 +116,10 @@ final class TestLeader: Leader {
     }
 
     func checkHealth() {}
-    func forceLeave(_ id: ServerID) { forcedToLeave.append(id) }
+
+    func forceLeave(_ id: ServerID) {
+        forcedToLeave.append(id)
+    }
 }
 
 /// A primary datacenter whose answers the test chooses.
@@ -101,6 +129,9 @@ final class TestPrimary: PrimaryDatacenter {
     let newsDelay = Duration.milliseconds(100)
 
     func readConfigEntries(
-        beyond index: UInt64, _ completed: @escaping Completion<(entries: [ConfigEntry], index: UInt64)>
-    ) { completed(configEntries) }
+        beyond index: UInt64,
+        _ completed: @escaping Completion<(entries: [ConfigEntry], index: UInt64)>
+    ) {
+        completed(configEntries)
+    }
 }

@@ -8,7 +8,9 @@ import Testing
 struct TombstoneRemovalTests {
     private let leader: TestLeader
 
-    init() throws { leader = try TestLeader() }
+    init() throws {
+        leader = try TestLeader()
+    }
 
     private func writeAndDelete(_ key: String) {
         var pair = KVPair()
@@ -22,9 +24,14 @@ struct TombstoneRemovalTests {
     @Test func tombstones_expireTogether() {
         let duty = TombstoneRemoval(of: leader)
         leader.begin(duty)
-        for key in ["a", "b", "c"] { writeAndDelete(key) }
+
+        for key in ["a", "b", "c"] {
+            writeAndDelete(key)
+        }
+
         leader.advance(by: TombstoneRemoval.lifetime)
         expectEqual(count, 3)
+
         let before = leader.commands.count
         leader.advance(by: TombstoneRemoval.granularity)
         expectEqual(count, 0)

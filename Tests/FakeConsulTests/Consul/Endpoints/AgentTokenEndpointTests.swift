@@ -9,14 +9,23 @@ struct AgentTokenEndpointTests {
     let world: TestWorld
     private static let manager = [("X-Consul-Token", ACLBearer.secret)]
 
-    init() throws { world = try TestWorld(json: ACLBearer.configuration(defaultPolicy: "deny")) }
+    init() throws {
+        world = try TestWorld(json: ACLBearer.configuration(defaultPolicy: "deny"))
+    }
 
     private func set(_ name: String, _ body: String) -> (status: Int, text: String) {
-        let answer = world.send("PUT", "/v1/agent/token/" + name, headers: Self.manager, body: Array(body.utf8))
+        let answer = world.send(
+            "PUT",
+            "/v1/agent/token/" + name,
+            headers: Self.manager,
+            body: Array(body.utf8)
+        )
+
         return (answer.status.code, answer.text)
     }
 
-    @Test(arguments: ["default", "acl_token"]) func defaultToken_isUsed_forRequestsWithoutAToken(name: String) {
+    @Test(arguments: ["default", "acl_token"])
+    func defaultToken_isUsed_forRequestsWithoutAToken(name: String) {
         expectEqual(world.text("GET", "/v1/agent/self").status, 403)
         expect(set(name, #"{"Token": "\#(ACLBearer.secret)"}"#) == (200, ""))
         expectEqual(world.text("GET", "/v1/agent/self").status, 200)
@@ -26,7 +35,10 @@ struct AgentTokenEndpointTests {
         expectEqual(set("agent_recovery", #"{"Token": "rescue"}"#).status, 200)
         let answer = world.send("GET", "/v1/agent/self", headers: [("X-Consul-Token", "rescue")])
         expectEqual(answer.status, .ok)
-        expectEqual(world.send("GET", "/v1/kv/a", headers: [("X-Consul-Token", "rescue")]).status, .forbidden)
+        expectEqual(
+            world.send("GET", "/v1/kv/a", headers: [("X-Consul-Token", "rescue")]).status,
+            .forbidden
+        )
     }
 
     @Test func agentToken_synchronisesInFull() throws {
@@ -34,12 +46,26 @@ struct AgentTokenEndpointTests {
             json: """
                 {"acl": {"enabled": true, "default_policy": "deny", "tokens":
                  {"initial_management": "\(ACLBearer.secret)"}}}
-                """)
+                """
+        )
+
         let body = Array(#"{"Name": "web"}"#.utf8)
-        _ = world.send("PUT", "/v1/catalog/register", headers: Self.manager, body: Array(#"{"Node": "x"}"#.utf8))
+        _ = world.send(
+            "PUT",
+            "/v1/catalog/register",
+            headers: Self.manager,
+            body: Array(#"{"Node": "x"}"#.utf8)
+        )
+
         world.advance(by: .seconds(1))
-        let register = world.submit("PUT", "/v1/agent/service/register", headers: Self.manager, body: body)
+        let register = world.submit(
+            "PUT",
+            "/v1/agent/service/register",
+            headers: Self.manager,
+            body: body
+        )
         expectEqual(world.answer(to: register, within: .seconds(30))?.0.status, .ok)
+
         let seen = world.send("GET", "/v1/catalog/node/node1", headers: Self.manager)
         expect(seen.text, contains: #""web""#)
     }

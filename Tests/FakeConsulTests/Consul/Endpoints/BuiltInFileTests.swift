@@ -17,8 +17,12 @@ struct BuiltInFileTests {
     @Test func everyFile_isInTheBinary() throws {
         for name in Self.names {
             let file = try require(BuiltInFile.named(name), "\(name) is missing in CFiles.c")
-            expectEqual(FileManager.default.contents(atPath: Self.folder + "/" + name), Data(file.content))
+            expectEqual(
+                FileManager.default.contents(atPath: Self.folder + "/" + name),
+                Data(file.content)
+            )
         }
+
         expectGreaterThan(Self.names.count, 20)
     }
 
@@ -26,26 +30,37 @@ struct BuiltInFileTests {
         let folder = SourceFile.root + "/Sources/FakeConsul/Tables/"
         for name in try FileManager.default.contentsOfDirectory(atPath: folder) {
             expectEqual(
-                FileManager.default.contents(atPath: folder + name), BuiltInFile.named(name).map { Data($0.content) })
+                FileManager.default.contents(atPath: folder + name),
+                BuiltInFile.named(name).map { Data($0.content) }
+            )
         }
     }
 
-    @Test(arguments: ["Library", "Situations", "Clients"]) func everyScenario_isInTheBinary(_ folder: String) throws {
+    @Test(arguments: ["Library", "Situations", "Clients"])
+    func everyScenario_isInTheBinary(_ folder: String) throws {
         let files = try FileManager.default.contentsOfDirectory(
-            atPath: SourceFile.root + "/Sources/Scenarios/" + folder)
+            atPath: SourceFile.root + "/Sources/Scenarios/" + folder
+        )
         expectEqual(Set(BuiltInFile.names(in: folder).map { $0 + ".hcl" }), Set(files))
     }
 
     /// An HTML page names its files, and a module those that it imports. All come from the same address.
-    @Test(arguments: Self.names) func everyReference_isAFile(_ name: String) throws {
+    @Test(arguments: Self.names)
+    func everyReference_isAFile(_ name: String) throws {
         let text = try text(name)
-        let isModule = name.hasSuffix(".js"), start = isModule ? " from \"./" : "=\"", end: Character = "\""
+        let isModule = name.hasSuffix(".js")
+        let start = isModule ? " from \"./" : "=\""
+        let end: Character = "\""
+
         for line in text.split(separator: "\n") where isModule == line.hasPrefix("import ") {
             guard isModule || line.contains("<link rel=\"stylesheet\"") || line.contains("<script type=\"module\" src")
-            else { continue }
+            else {
+                continue
+            }
             let reference = line.split(separator: start).last?.prefix { $0 != end } ?? ""
             expect(BuiltInFile.named(String(reference)) != nil, "\(name) uses \(reference)")
         }
+
         for address in ["https://", "http://"] {
             let others = text.split(separator: address).dropFirst().filter {
                 !$0.hasPrefix("www.w3.org/") && !$0.hasPrefix("${")

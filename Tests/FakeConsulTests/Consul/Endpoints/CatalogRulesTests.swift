@@ -7,9 +7,12 @@ import Testing
 
 struct CatalogRulesTests {
     @Test(arguments: [
-        ("", "", "Must provide node"), ("n", "", nil), ("n", "short", "Bad node ID: uuid string is wrong length"),
+        ("", "", "Must provide node"),
+        ("n", "", nil),
+        ("n", "short", "Bad node ID: uuid string is wrong length"),
         ("n", "11111111-2222-3333-4444-555555555555", nil),
-    ]) func nodes_needANameAndAUUID(name: String, id: String, refusal: String?) {
+    ])
+    func nodes_needANameAndAUUID(name: String, id: String, refusal: String?) {
         expectEqual(CatalogRules.refusal(ofNode: name, id: id), refusal)
     }
 
@@ -23,13 +26,17 @@ struct CatalogRulesTests {
         var service = NodeService(id: "web", name: "")
         expectEqual(
             CatalogRules.settle(&service, .standard),
-            "Must provide service name (Service.Service) when service ID is provided")
+            "Must provide service name (Service.Service) when service ID is provided"
+        )
+
         service.name = "web"
         service.address = "0.0.0.0"
         expectEqual(CatalogRules.settle(&service, .standard), "Invalid service address")
+
         service.kind = .connectProxy
         expectEqual(
             CatalogRules.settle(&service, .standard)?.contains("Port or SocketPath must be set for a connect-proxy"),
-            true)
+            true
+        )
     }
 }

@@ -9,9 +9,13 @@ import Testing
 struct ConfigEndpointTests {
     let world: TestWorld
 
-    init() throws { world = try TestWorld() }
+    init() throws {
+        world = try TestWorld()
+    }
 
-    private func put(_ body: String) -> String { world.text("PUT", "/v1/config", body).text.trimmed }
+    private func put(_ body: String) -> String {
+        world.text("PUT", "/v1/config", body).text.trimmed
+    }
 
     private func get(_ path: String) throws -> String {
         var json = JSONWriter()
@@ -22,7 +26,9 @@ struct ConfigEndpointTests {
     @Test func names_mayBeInAnyCaseOrSnakeCase() throws {
         expectEqual(
             put(#"{"kind":"service-resolver","name":"a","connect_timeout":"3s","load_balancer":{"policy":"maglev"}}"#),
-            "true")
+            "true"
+        )
+
         let entry = try get("service-resolver/a")
         expect(entry, contains: #""ConnectTimeout":"3s""#)
         expect(entry, contains: #""LoadBalancer":{"Policy":"maglev"}"#)
@@ -31,7 +37,9 @@ struct ConfigEndpointTests {
     /// HCL makes such lists of single blocks, so Consul unpacks them in settings that it does not know.
     @Test func listWithOneElement_becomesTheElement_inFreeSettings() throws {
         expectEqual(
-            put(#"{"Kind":"proxy-defaults","Name":"global","Config":{"tags":["a=b"],"more":["a","b"]}}"#), "true")
+            put(#"{"Kind":"proxy-defaults","Name":"global","Config":{"tags":["a=b"],"more":["a","b"]}}"#),
+            "true"
+        )
         try expect(get("proxy-defaults/global"), contains: #""Config":{"more":["a","b"],"tags":"a=b"}"#)
     }
 
@@ -53,7 +61,11 @@ struct ConfigEndpointTests {
             #"{"Kind":"http-route","Name":"r","Rules":[{"Services":[{"Name":"web"}]}]}"#,
             #"{"Kind":"proxy-defaults","Name":"global","Config":{"protocol":"grpc"}}"#,
         ]
-        for entry in entries { world.write("/v1/config", entry) }
+
+        for entry in entries {
+            world.write("/v1/config", entry)
+        }
+
         expect(world.text("PUT", "/v1/kv/after", "x").text, hasPrefix: "true")
     }
 
@@ -61,18 +73,22 @@ struct ConfigEndpointTests {
         expectEqual(
             put(#"{"Kind":"service-defaults","Name":"a","Namespace":"x","Bogus":1}"#),
             "Request decoding failed: 2 errors occurred:\n\t* invalid config key \"Namespace\", namespaces are a "
-                + "consul enterprise feature\n\t* invalid config key \"Bogus\"")
+                + "consul enterprise feature\n\t* invalid config key \"Bogus\""
+        )
     }
 
     @Test(arguments: [
-        ("[]", "'' expected a map, got 'slice'"), ("null", "Payload does not contain a kind/Kind key at the top level"),
-        (#"{"Kind":1}"#, "Kind value in payload is not a string"), ("", "EOF"),
+        ("[]", "'' expected a map, got 'slice'"),
+        ("null", "Payload does not contain a kind/Kind key at the top level"),
+        (#"{"Kind":1}"#, "Kind value in payload is not a string"),
+        ("", "EOF"),
         (
             #"{"Kind":"service-defaults","Name":"a","MaxInboundConnections":"x"}"#,
             "decoding failed due to the following error(s):\n\n'MaxInboundConnections' cannot parse value as 'int': "
                 + "strconv.ParseInt: invalid syntax"
         ),
-    ]) func whatIsNoEntry_isRefused(body: String, refusal: String) {
+    ])
+    func whatIsNoEntry_isRefused(body: String, refusal: String) {
         expectEqual(put(body), "Request decoding failed: " + refusal)
     }
 
@@ -88,8 +104,10 @@ struct ConfigEndpointTests {
     @Test func boundGateways_areTheControllersAlone() {
         expect(
             world.text("PUT", "/v1/config", #"{"Kind":"bound-api-gateway","Name":"a"}"#) == (
-                403, "Permission denied: only writeable by controller"
-            ))
+                403,
+                "Permission denied: only writeable by controller"
+            )
+        )
     }
 
     @Test func list_canBeFiltered_forServiceDefaultsOnly() throws {
@@ -100,7 +118,8 @@ struct ConfigEndpointTests {
         expect(!filtered.contains(#""Name":"b""#))
         expectEqual(
             world.text("GET", "/v1/config/service-router?filter=Name==a").text,
-            "filtering not supported for config entry kind=service-router")
+            "filtering not supported for config entry kind=service-router"
+        )
     }
 
     @Test func blockingRead_wakesForItsEntry() throws {
@@ -122,9 +141,14 @@ struct ConfigEndpointTests {
             #"{"Kind":"ingress-gateway","Name":"a","Listeners":[{"Port":1,"Services":[{"Name":"*","Hosts":["*.x"]}]}]}"#,
             #"{"Kind":"jwt-provider","Name":"a","JSONWebKeySet":{"Remote":{"URI":"https://[::1"}},"Locations":[{}]}"#,
         ]
+
         var mutator = Mutator(seed: 7, alphabet: Array(#"{}[]":,.-*/0123456789aenulltrs\ "#.utf8))
         for round in 0..<700 {
-            let response = world.send("PUT", "/v1/config", body: mutator.mutate(Array(seeds[round % seeds.count].utf8)))
+            let response = world.send(
+                "PUT",
+                "/v1/config",
+                body: mutator.mutate(Array(seeds[round % seeds.count].utf8))
+            )
             expect([200, 400, 403, 500].contains(response.status.code))
         }
     }
@@ -133,7 +157,9 @@ struct ConfigEndpointTests {
 extension String {
     fileprivate var trimmed: String {
         var text = self[...]
-        while let last = text.last, last.isWhitespace { text.removeLast() }
+        while let last = text.last, last.isWhitespace {
+            text.removeLast()
+        }
         return String(text)
     }
 }

@@ -9,7 +9,9 @@ import Testing
 struct CoordinateEndpointTests {
     let world: TestWorld
 
-    init() throws { world = try TestWorld() }
+    init() throws {
+        world = try TestWorld()
+    }
 
     private func register(_ node: String, at seconds: Double?) {
         let service = #"{"Service":"web"}"#
@@ -17,6 +19,7 @@ struct CoordinateEndpointTests {
         let body = #"{"Node":"\#(node)","Address":"10.0.0.1","Service":\#(service),"Check":\#(check)}"#
         world.write("/v1/catalog/register", body)
         guard let seconds else { return }
+
         let coordinate = #"{"Node":"\#(node)","Coord":{"Vec":[\#(seconds),0,0,0,0,0,0,0],"Height":1e-5}}"#
         world.write("/v1/coordinate/update", coordinate)
     }
@@ -24,7 +27,10 @@ struct CoordinateEndpointTests {
     private func nodes(_ target: String) -> [String] {
         let body = world.send("GET", target).body
         let elements = (try? JSONParser.parse(body))?.elements ?? []
-        return elements.compactMap { $0["Node"]?.text ?? $0["Node"]?["Node"]?.text }.filter { $0 != "node1" }
+        return
+            elements
+            .compactMap { $0["Node"]?.text ?? $0["Node"]?["Node"]?.text }
+            .filter { $0 != "node1" }
     }
 
     @Test func near_sortsByDistance_withUnknownNodesLast() {
@@ -32,19 +38,30 @@ struct CoordinateEndpointTests {
         register("b", at: 0.3)
         register("c", at: 0.1)
         register("d", at: 0.2)
+
         for target in [
-            "/v1/catalog/nodes", "/v1/catalog/service/web", "/v1/health/service/web", "/v1/health/checks/web",
+            "/v1/catalog/nodes",
+            "/v1/catalog/service/web",
+            "/v1/health/service/web",
+            "/v1/health/checks/web",
             "/v1/health/state/any",
-        ] { expectEqual(nodes(target), ["a", "b", "c", "d"]) }
+        ] {
+            expectEqual(nodes(target), ["a", "b", "c", "d"])
+        }
+
         world.advance(by: .seconds(1))
         for target in [
-            "/v1/catalog/nodes", "/v1/catalog/service/web", "/v1/health/service/web", "/v1/health/checks/web",
+            "/v1/catalog/nodes",
+            "/v1/catalog/service/web",
+            "/v1/health/service/web",
+            "/v1/health/checks/web",
             "/v1/health/state/any",
         ] {
             expectEqual(nodes(target + "?near=C"), ["c", "d", "b", "a"], "\(target)")
             expectEqual(nodes(target + "?near=a"), ["a", "b", "c", "d"], "\(target)")
             expectEqual(nodes(target + "?near=nobody"), ["a", "b", "c", "d"], "\(target)")
         }
+
         world.write("/v1/catalog/deregister", #"{"Node":"c"}"#)
         expectEqual(nodes("/v1/coordinate/nodes"), ["b", "d"])
     }
@@ -57,6 +74,7 @@ struct CoordinateEndpointTests {
         expect(answer.text, contains: "\"Node\": \"NODE1\"")
         expect(answer.text, contains: "\"Height\": 0.00001")
         expectEqual(nodes("/v1/health/state/any?near=_agent"), [])
+
         let index = world.index("/v1/coordinate/nodes")
         world.advance(by: .seconds(600))
         expectEqual(world.index("/v1/coordinate/nodes"), index)
@@ -76,6 +94,7 @@ struct CoordinateEndpointTests {
             expectEqual(answer.status, 401)
             expectEqual(answer.text, "Coordinate support disabled")
         }
+
         world.advance(by: .seconds(60))
         expect(world.text("GET", "/v1/agent/self").text, contains: "\"Coord\": null")
     }

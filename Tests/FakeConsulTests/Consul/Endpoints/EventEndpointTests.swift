@@ -8,7 +8,9 @@ import Testing
 struct EventEndpointTests {
     private let world: TestWorld
 
-    init() throws { world = try TestWorld() }
+    init() throws {
+        world = try TestWorld()
+    }
 
     private func list(_ query: String = "") -> [JSONValue] {
         (try? world.json("/v1/event/list" + query))?.elements ?? []
@@ -16,8 +18,10 @@ struct EventEndpointTests {
 
     @Test func firedEvent_isListedWithItsPayload() throws {
         let fired = try JSONParser.parse(
-            world.send("PUT", "/v1/event/fire/deploy?node=node1", body: Array("v2".utf8)).body)
+            world.send("PUT", "/v1/event/fire/deploy?node=node1", body: Array("v2".utf8)).body
+        )
         expectEqual(fired["Name"]?.text, "deploy")
+
         let listed = try require(list().first)
         expectEqual(listed["ID"]?.text, fired["ID"]?.text)
         expectEqual(listed["Payload"]?.text, "djI=")
@@ -37,13 +41,16 @@ struct EventEndpointTests {
         let waiting = world.submit("GET", "/v1/event/list?index=\(index)&wait=60s")
         world.advance(by: .seconds(1))
         expect(world.isWaiting(waiting))
+
         _ = world.send("PUT", "/v1/event/fire/b")
         let (response, _) = try require(world.answer(to: waiting, within: .seconds(1)))
         expectNotEqual(response.headers[.consulIndex], index)
     }
 
     @Test func list_keepsTheLast256() {
-        for number in 0..<300 { _ = world.send("PUT", "/v1/event/fire/e\(number)") }
+        for number in 0..<300 {
+            _ = world.send("PUT", "/v1/event/fire/e\(number)")
+        }
         let names = list().compactMap { $0["Name"]?.text }
         expectEqual(names.count, 256)
         expectEqual(names.last, "e299")

@@ -9,18 +9,23 @@ import Testing
 struct HealthEndpointTests {
     let world: TestWorld
 
-    init() throws { try self.init("1.22") }
+    init() throws {
+        try self.init("1.22")
+    }
 
     private init(_ version: String) throws {
         world = try TestWorld(json: #"{"simulation":{"consul_version":"\#(version)"}}"#)
         for (number, status) in ["critical", "passing", "passing", "warning", "passing"].enumerated() {
             register(
                 #"{"Node":"n\#(number)","Address":"a","Service":{"Service":"w"},"#
-                    + #""Check":{"CheckID":"c","Status":"\#(status)","ServiceID":"w"}}"#)
+                    + #""Check":{"CheckID":"c","Status":"\#(status)","ServiceID":"w"}}"#
+            )
         }
     }
 
-    private func register(_ body: String) { world.write("/v1/catalog/register", body) }
+    private func register(_ body: String) {
+        world.write("/v1/catalog/register", body)
+    }
 
     /// The nodes of a health answer, in its order.
     private func nodes(_ target: String) -> [String] {
@@ -41,18 +46,26 @@ struct HealthEndpointTests {
     /// A blocking query is answered by the streaming backend, which sorts, filters and writes in its own way.
     @Test func blockingQuery_isAnsweredFromTheStream() {
         register(
-            #"{"Node":"N9","Address":"a","NodeMeta":{"zone":"west1","env-x":"p"},"Service":{"Service":"w","Meta":{}}}"#)
+            #"{"Node":"N9","Address":"a","NodeMeta":{"zone":"west1","env-x":"p"},"Service":{"Service":"w","Meta":{}}}"#
+        )
         let service = "/v1/health/service/w"
         expectEqual(nodes(service).last, "N9")
         expectEqual(nodes(service + "?index=1").first, "N9")
         expectEqual(nodes(service + "?node-meta=zone:west"), [])
         expectEqual(nodes(service + "?index=1&node-meta=zone:west"), ["N9"])
         expect(world.text("GET", service + "?node-meta=zone:west1").text, contains: #""Meta": {}"#)
-        expect(world.text("GET", service + "?index=1&node-meta=zone:west1").text, contains: #""Meta": null"#)
+        expect(
+            world.text("GET", service + "?index=1&node-meta=zone:west1").text,
+            contains: #""Meta": null"#
+        )
+
         let hyphen = world.text("GET", service + "?index=1&node-meta=env-x:p")
         expectEqual(hyphen.status, 500, "\(hyphen)")
         expect(hyphen.text, hasPrefix: "1:21 (20): no match found", "\(hyphen)")
-        expectEqual(world.text("GET", service + "?index=1&filter=bogus==1").text, #"Selector "bogus" is not valid"#)
+        expectEqual(
+            world.text("GET", service + "?index=1&filter=bogus==1").text,
+            #"Selector "bogus" is not valid"#
+        )
     }
 
     @Test func invalidPassing_isToldWithoutTheIndex() {
@@ -68,6 +81,7 @@ struct HealthEndpointTests {
         register(#"{"Node":"n1","Address":"b","Check":{"CheckID":"c","ServiceID":"w","Output":"news"}}"#)
         expect(text(), contains: #""Output": "news""#)
         expect(text(), contains: #""Address": "b""#)
+
         register(#"{"Node":"n1","Address":"b","Service":{"Service":"w","Port":99}}"#)
         expect(text(), contains: #""Port": 99"#)
     }
@@ -76,12 +90,23 @@ struct HealthEndpointTests {
         let pretty = world.send("GET", "/v1/health/service/w?pretty").body
         let index = world.index("/v1/health/service/w") ?? 0
         expectGreaterThan(index, 0)
+
         let instances = world.world.cluster.agents[0].server!.store.checkServiceNodesForTest("w")
         var json = JSONWriter()
-        json.array { json in for instance in instances { instance.write(to: &json) } }
+        json.array { json in
+            for instance in instances {
+                instance.write(to: &json)
+            }
+        }
         try expectEqual(JSONParser.parse(json.bytes), JSONParser.parse(pretty))
+
         var plain = JSONWriter(pretty: true)
-        plain.array { json in for instance in instances { instance.value.write(to: &json) } }
+        plain.array { json in
+            for instance in instances {
+                instance.value.write(to: &json)
+            }
+        }
+
         plain.newline()
         expectEqual(plain.bytes, pretty)
     }
@@ -118,6 +143,7 @@ struct HealthEndpointTests {
         register(#"{"Node":"n2","Address":"a","Check":{"CheckID":"x"}}"#)
         register(#"{"Node":"n1","Address":"a","Service":{"Service":"other"}}"#)
         expect(world.isWaiting(id))
+
         register(#"{"Node":"n1","Address":"a","Check":{"CheckID":"x"}}"#)
         expect(!world.isWaiting(id))
     }
@@ -127,9 +153,11 @@ struct HealthEndpointTests {
         let id = world.submit("GET", target + "?index=\(world.index(target) ?? 0)&wait=60s")
         register(#"{"Node":"n1","Address":"a","Service":{"Service":"other"}}"#)
         expect(world.isWaiting(id))
+
         register(
             #"{"Node":"n1","Address":"a","Service":{"Service":"p","Kind":"connect-proxy","Port":1,"#
-                + #""Proxy":{"DestinationServiceName":"W"}}}"#)
+                + #""Proxy":{"DestinationServiceName":"W"}}}"#
+        )
         expect(!world.isWaiting(id))
     }
 

@@ -9,7 +9,9 @@ import Testing
 struct KVEndpointTests {
     let world: TestWorld
 
-    init() throws { world = try TestWorld(flags: ["-server", "-bootstrap", "-bind=127.0.0.1", "-data-dir=/data"]) }
+    init() throws {
+        world = try TestWorld(flags: ["-server", "-bootstrap", "-bind=127.0.0.1", "-data-dir=/data"])
+    }
 
     @Test func answer_isWithoutSpaces_whereNobodyAsksForThem() {
         expect(world.text("PUT", "/v1/kv/a?flags=7", "x").text, hasPrefix: "true")
@@ -17,7 +19,8 @@ struct KVEndpointTests {
         expectEqual(
             world.text("GET", "/v1/kv/a").text.filter { !$0.isWhitespace },
             #"[{"LockIndex":0,"Key":"a","Flags":7,"Value":"eA==","#
-                + #""CreateIndex":\#(index),"ModifyIndex":\#(index)}]"#)
+                + #""CreateIndex":\#(index),"ModifyIndex":\#(index)}]"#
+        )
     }
 
     @Test(arguments: [
@@ -25,7 +28,8 @@ struct KVEndpointTests {
         ("flags=0x10", #"strconv.ParseUint: parsing "0x10": invalid syntax"#),
         ("flags=%2B1", #"strconv.ParseUint: parsing "+1": invalid syntax"#),
         ("cas=1_0", #"strconv.ParseUint: parsing "1_0": invalid syntax"#),
-    ]) func numbers_areRefusedInGosWords(query: String, message: String) {
+    ])
+    func numbers_areRefusedInGosWords(query: String, message: String) {
         let answer = world.text("PUT", "/v1/kv/a?" + query, "x")
         expectEqual(answer.status, 500)
         expectEqual(answer.text, message)
@@ -43,15 +47,22 @@ struct KVEndpointTests {
     }
 
     @Test func acquire_withoutASession_isRefused() {
-        expectEqual(world.text("PUT", "/v1/kv/a?acquire=", "x").text, "raft apply failed: missing session")
+        expectEqual(
+            world.text("PUT", "/v1/kv/a?acquire=", "x").text,
+            "raft apply failed: missing session"
+        )
         expectEqual(world.text("PUT", "/v1/kv/a?release", "x").text, "raft apply failed: missing session")
     }
 
     @Test func separator_mayBeMisspelt_andTheRightSpellingWins() {
-        for key in ["a/b", "a/c", "a-d"] { _ = world.send("PUT", "/v1/kv/" + key, body: [1]) }
+        for key in ["a/b", "a/c", "a-d"] {
+            _ = world.send("PUT", "/v1/kv/" + key, body: [1])
+        }
+
         func keys(_ query: String) -> String {
             world.text("GET", "/v1/kv/?keys" + query).text.filter { !$0.isWhitespace }
         }
+
         expectEqual(keys("&seperator=/"), #"["a-d","a/"]"#)
         expectEqual(keys("&seperator=/&separator=-"), #"["a-","a/b","a/c"]"#)
         expectEqual(keys("&separator=&seperator=/"), #"["a-d","a/b","a/c"]"#)
@@ -61,10 +72,12 @@ struct KVEndpointTests {
         let holder = world.session(#"{"LockDelay":"5s"}"#)
         let other = world.session()
         expect(world.text("PUT", "/v1/kv/l?acquire=" + holder, "1").text, hasPrefix: "true")
+
         _ = world.send("PUT", "/v1/session/destroy/" + holder)
         let before = world.index("/v1/kv/l")
         expect(world.text("PUT", "/v1/kv/l?acquire=" + other, "2").text, hasPrefix: "false")
         expectEqual(world.index("/v1/kv/l"), before)
+
         world.advance(by: .seconds(5))
         expect(world.text("PUT", "/v1/kv/l?acquire=" + other, "2").text, hasPrefix: "true")
     }
@@ -74,6 +87,7 @@ struct KVEndpointTests {
         for target in ["/v1/kv/a?ns=x", "/v1/kv/?keys&ns=x", "/v1/kv/?recurse&ns=x"] {
             expectEqual(world.text("GET", target).text, refusal)
         }
+
         expectEqual(world.text("PUT", "/v1/kv/?ns=x").text, refusal)
         expectEqual(world.text("DELETE", "/v1/kv/?ns=x").text, refusal)
         expectEqual(world.text("GET", "/v1/kv/?ns=x").text, "Missing key name")
@@ -86,6 +100,7 @@ struct KVEndpointTests {
         let index = try require(world.index("/v1/kv/p/?recurse"))
         let query = world.submit("GET", "/v1/kv/p/?recurse&index=\(index)")
         expect(world.isWaiting(query))
+
         _ = world.send("PUT", "/v1/kv/q/b", body: [1])
         let answer = try require(world.answer(to: query, within: .zero))
         expectEqual(answer.0.status, .notFound)
@@ -97,6 +112,7 @@ struct KVEndpointTests {
         let query = world.submit("GET", "/v1/kv/p/?recurse&index=\(index)")
         _ = world.send("PUT", "/v1/kv/q/b", body: [1])
         expect(world.isWaiting(query))
+
         _ = world.send("DELETE", "/v1/kv/p?recurse")
         try expectEqual(require(world.answer(to: query, within: .zero)).0.status, .notFound)
     }
@@ -108,6 +124,7 @@ struct KVEndpointTests {
         _ = world.send("PUT", "/v1/kv/late", body: [1])
         _ = world.send("PUT", "/v1/kv/later/on", body: [1])
         expect(world.isWaiting(query))
+
         _ = world.send("PUT", "/v1/kv/later", body: [1])
         try expectEqual(require(world.answer(to: query, within: .zero)).0.status, .ok)
     }
@@ -115,9 +132,12 @@ struct KVEndpointTests {
     @Test func timedOutWait_hasTheIndexOfItsLastRun() throws {
         _ = world.send("PUT", "/v1/kv/x", body: [1])
         let index = try require(world.index("/v1/kv/later"))
-        let queries = ["later", "x-later"].map { world.submit("GET", "/v1/kv/\($0)?wait=2s&index=\(index)") }
+        let queries = ["later", "x-later"].map {
+            world.submit("GET", "/v1/kv/\($0)?wait=2s&index=\(index)")
+        }
         _ = world.send("PUT", "/v1/kv/z", body: [1])
         let newest = try require(world.index("/v1/kv/z"))
+
         // A change only makes Consul look again for absent keys that could be beside the changed one in its radix tree.
         for (query, expected) in zip(queries, [newest, index]) {
             let answer = try require(world.answer(to: query, within: .seconds(3))).0

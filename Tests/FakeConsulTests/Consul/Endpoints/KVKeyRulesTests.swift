@@ -12,11 +12,20 @@ struct KVKeyRulesTests {
     }
 
     @Test(arguments: [
-        ("1.16", "a%2F..%2Fb", 301, []), ("1.20", "a%2F..%2Fb", 200, ["a/../b"]), ("1.22", "a%2F..%2Fb", 200, ["b"]),
-        ("1.20", "..%2Fa", 200, ["../a"]), ("1.22", "..%2Fa", 500, []), ("1.21.5", "%20a", 500, []),
-        ("1.21.5", "a:b", 500, []), ("1.22", "a:b", 200, ["a:b"]), ("1.21.5", "a/b.c,d", 200, ["a/b.c,d"]),
-        ("1.22", "%2Fa", 200, ["/a"]), ("2.0", "%2Fa", 500, []), ("1.22", "a%252e%252e", 500, []),
-    ]) func key_isStoredOrRefused(release: String, key: String, status: Int, stored: [String]) throws {
+        ("1.16", "a%2F..%2Fb", 301, []),
+        ("1.20", "a%2F..%2Fb", 200, ["a/../b"]),
+        ("1.22", "a%2F..%2Fb", 200, ["b"]),
+        ("1.20", "..%2Fa", 200, ["../a"]),
+        ("1.22", "..%2Fa", 500, []),
+        ("1.21.5", "%20a", 500, []),
+        ("1.21.5", "a:b", 500, []),
+        ("1.22", "a:b", 200, ["a:b"]),
+        ("1.21.5", "a/b.c,d", 200, ["a/b.c,d"]),
+        ("1.22", "%2Fa", 200, ["/a"]),
+        ("2.0", "%2Fa", 500, []),
+        ("1.22", "a%252e%252e", 500, []),
+    ])
+    func key_isStoredOrRefused(release: String, key: String, status: Int, stored: [String]) throws {
         let world = try self.world(release)
         expectEqual(world.text("PUT", "/v1/kv/\(key)", "x").status, status)
         expectEqual(try world.json("/v1/kv/?keys").elements.map(\.shown), stored)

@@ -10,8 +10,15 @@ struct NameCaseTests {
     private func worldWithNode() throws -> TestWorld {
         let world = try TestWorld()
         world.write(
-            "/v1/catalog/register", #"{"Node":"Db1","Address":"10.0.0.2","Check":{"Name":"Up","Status":"passing"}}"#)
-        world.write("/v1/catalog/register", #"{"Node":"DB1","Address":"10.0.0.2","Service":{"Service":"Web"}}"#)
+            "/v1/catalog/register",
+            #"{"Node":"Db1","Address":"10.0.0.2","Check":{"Name":"Up","Status":"passing"}}"#
+        )
+
+        world.write(
+            "/v1/catalog/register",
+            #"{"Node":"DB1","Address":"10.0.0.2","Service":{"Service":"Web"}}"#
+        )
+
         return world
     }
 
@@ -25,8 +32,14 @@ struct NameCaseTests {
 
     @Test func dnsAndTransactions_ignoreCase() throws {
         let world = try worldWithNode()
-        for name in ["db1.node.consul", "WEB.service.consul"] { expectEqual(world.ask(name).answers.count, 1) }
-        world.write("/v1/txn", #"[{"Service":{"Verb":"delete","Node":"db1","Service":{"Service":"WEB"}}}]"#)
+        for name in ["db1.node.consul", "WEB.service.consul"] {
+            expectEqual(world.ask(name).answers.count, 1)
+        }
+
+        world.write(
+            "/v1/txn",
+            #"[{"Service":{"Verb":"delete","Node":"db1","Service":{"Service":"WEB"}}}]"#
+        )
         expectEqual(try world.json("/v1/catalog/service/Web").elements.count, 0)
     }
 
@@ -38,11 +51,14 @@ struct NameCaseTests {
         expectEqual(try world.json("/v1/session/list").elements.count, 0)
     }
 
-    @Test(arguments: [("serfHealth", 0), ("serfhealth", 1)]) func leader_reapsOnlyNodesWithTheExactSerfCheck(
-        _ id: String, _ remaining: Int
-    ) throws {
+    @Test(arguments: [("serfHealth", 0), ("serfhealth", 1)])
+    func leader_reapsOnlyNodesWithTheExactSerfCheck(_ id: String, _ remaining: Int) throws {
         let world = try TestWorld()
-        world.write("/v1/catalog/register", #"{"Node":"ext","Address":"10.0.0.2","Check":{"Name":"\#(id)"}}"#)
+        world.write(
+            "/v1/catalog/register",
+            #"{"Node":"ext","Address":"10.0.0.2","Check":{"Name":"\#(id)"}}"#
+        )
+
         world.advance(by: .seconds(70))
         expectEqual(try world.json("/v1/health/node/ext").elements.count, remaining)
     }
@@ -56,6 +72,7 @@ struct NameCaseTests {
         let status = { world.cluster.memberStatus(of: world["c1"], seenBy: world["s1"]) }
         try world.json("PUT", "/v1/agent/force-leave/" + name.uppercased(), at: "s1")
         expectEqual(status(), .failed)
+
         try world.json("PUT", "/v1/agent/force-leave/" + name, at: "s1")
         expectEqual(status(), .left)
     }

@@ -17,9 +17,18 @@ struct OperatorEndpointTests {
 
     @Test func raftConfiguration_namesAllServers_askedOfAnyAgent() throws {
         for agent in harness.cluster.agents {
-            let answer = try require(harness.send("GET", "/v1/operator/raft/configuration", at: agent.name))
+            let answer = try require(
+                harness.send(
+                    "GET",
+                    "/v1/operator/raft/configuration",
+                    at: agent.name
+                )
+            )
             expectEqual(answer.status, 200)
-            expect(answer.text, hasPrefix: #"{"Servers":[{"ID":"00000000-0000-0000-0000-000000000000","Node":"s1","#)
+            expect(
+                answer.text,
+                hasPrefix: #"{"Servers":[{"ID":"00000000-0000-0000-0000-000000000000","Node":"s1","#
+            )
             expect(answer.text, hasSuffix: #"}],"Index":0}"#)
             expectEqual(answer.text.components(of: #""Leader":true"#), 1)
             expectEqual(answer.text.components(of: #""Voter":true"#), 3)
@@ -33,6 +42,7 @@ struct OperatorEndpointTests {
         let answer = try require(harness.send("POST", path, at: "c1"))
         expectEqual(answer.status, 200)
         expectEqual(answer.text, #"{"Success":true}"#)
+
         let harness = harness
         _ = harness.advance(upTo: .seconds(2)) { target.isLeader }
         expect(target.isLeader)
@@ -41,7 +51,13 @@ struct OperatorEndpointTests {
 
     @Test func transfer_isRefused_toAnUnknownServer() throws {
         let leader = try require(harness.leader)
-        let answer = try require(harness.send("POST", "/v1/operator/raft/transfer-leader?id=nope", at: leader.name))
+        let answer = try require(
+            harness.send(
+                "POST",
+                "/v1/operator/raft/transfer-leader?id=nope",
+                at: leader.name
+            )
+        )
         expectEqual(answer.status, 500)
         expectEqual(answer.text, "Could not find address for server id nope")
     }
@@ -50,11 +66,19 @@ struct OperatorEndpointTests {
         let leader = try require(harness.leader)
         let peer = follower
         let answer = try require(
-            harness.send("DELETE", "/v1/operator/raft/peer?id=\(peer.identity.nodeID)", at: leader.name))
+            harness.send("DELETE", "/v1/operator/raft/peer?id=\(peer.identity.nodeID)", at: leader.name)
+        )
         expectEqual(answer.status, 200)
         expect(answer.text.isEmpty)
         expectEqual(leader.server?.raft.membership.latest.servers.count, 2)
-        let unknown = try require(harness.send("DELETE", "/v1/operator/raft/peer?address=1.2.3.4:5", at: leader.name))
+
+        let unknown = try require(
+            harness.send(
+                "DELETE",
+                "/v1/operator/raft/peer?address=1.2.3.4:5",
+                at: leader.name
+            )
+        )
         expectEqual(unknown.status, 500)
         expectEqual(unknown.text, #"address "1.2.3.4:5" was not found in the Raft configuration"#)
     }
@@ -65,23 +89,34 @@ struct OperatorEndpointTests {
         expect(
             answer.text,
             hasPrefix: #"{"Healthy":true,"FailureTolerance":1,"OptimisticFailureTolerance":1,"Servers":{"#
-                + #""00000000-0000-0000-0000-000000000000":{"ID":"00000000-0000-0000-0000-000000000000","Name":"s1","#)
+                + #""00000000-0000-0000-0000-000000000000":{"ID":"00000000-0000-0000-0000-000000000000","Name":"s1","#
+        )
         expectEqual(answer.text.components(of: #""NodeType":"voter""#), 3)
     }
 
     @Test func configuration_isReplicated() throws {
         let body = #"{"CleanupDeadServers": false}"#
-        let set = try require(harness.send("PUT", "/v1/operator/autopilot/configuration", body, at: follower.name))
+        let set = try require(
+            harness.send(
+                "PUT",
+                "/v1/operator/autopilot/configuration",
+                body,
+                at: follower.name
+            )
+        )
         expectEqual(set.text, "true")
+
         harness.advance(by: .seconds(1))
         for agent in harness.cluster.serverAgents {
             expectEqual(agent.server?.store.autopilot?.cleanupDeadServers, false)
         }
+
         let dead = follower
         harness.cluster.crash(dead)
         harness.advance(by: .seconds(40))
         let leader = try require(harness.leader)
         expectEqual(leader.server?.raft.membership.latest.servers.count, 3)
+
         let health = try require(harness.send("GET", "/v1/operator/autopilot/health", at: leader.name))
         expectEqual(health.status, 429)
         expect(health.text, contains: #""SerfStatus":"failed""#)
@@ -94,9 +129,12 @@ extension String {
         var count = 0
         var rest = utf8[...]
         while !rest.isEmpty {
-            if rest.starts(with: text.utf8) { count += 1 }
+            if rest.starts(with: text.utf8) {
+                count += 1
+            }
             rest = rest.dropFirst()
         }
+
         return count
     }
 
@@ -107,15 +145,19 @@ extension String {
             let answer = world.send("GET", "/v1/operator/raft/configuration")
             return try JSONParser.parse(answer.body).at("/Servers/0/LastIndex")?.integer.map(Int64.init)
         }
+
         try expectEqual(lastIndex(), 1)
         _ = world.send("PUT", "/v1/kv/a", body: [1])
         let first = Int64(try require(world.index("/v1/kv/a")))
         try expectEqual(lastIndex(), 1)
+
         world.advance(by: .milliseconds(2_100))
         _ = world.send("PUT", "/v1/kv/b", body: [1])
         try expectEqual(lastIndex(), first)
+
         world.advance(by: .milliseconds(1_800))
         try expectEqual(lastIndex(), first)
+
         world.advance(by: .milliseconds(200))
         try expectEqual(lastIndex(), first + 1)
     }

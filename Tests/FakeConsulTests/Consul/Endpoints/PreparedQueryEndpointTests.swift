@@ -9,9 +9,15 @@ import Testing
 struct PreparedQueryEndpointTests {
     let world: TestWorld
 
-    init() throws { world = try TestWorld() }
+    init() throws {
+        world = try TestWorld()
+    }
 
-    private func register(_ node: String, _ service: String = #"{"Service":"web"}"#, meta: String = "{}") {
+    private func register(
+        _ node: String,
+        _ service: String = #"{"Service":"web"}"#,
+        meta: String = "{}"
+    ) {
         let address = "10.0.0.\(node.utf8.count)"
         let body = #"{"Node":"\#(node)","Address":"\#(address)","NodeMeta":\#(meta),"Service":\#(service)}"#
         world.write("/v1/catalog/register", body)
@@ -42,34 +48,49 @@ struct PreparedQueryEndpointTests {
     }
 
     @Test func execute_shuffles_andPutsTheNearestFirst() {
-        for count in 1...6 { register(String(repeating: "n", count: count)) }
+        for count in 1...6 {
+            register(String(repeating: "n", count: count))
+        }
+
         _ = create(#"{"Name":"q","Service":{"Service":"web"}}"#)
         let orders = Set((0..<10).map { _ in nodes("/v1/query/q/execute").joined(separator: " ") })
         expectGreaterThan(orders.count, 3)
         expectEqual(nodes("/v1/query/q/execute?limit=2").count, 2)
+
         _ = create(#"{"Name":"near","Service":{"Service":"web","Near":"nnn"}}"#)
         _ = create(#"{"Name":"ip","Service":{"Service":"web","Near":"_ip"}}"#)
+
         for count in 1...6 {
             let vector = "[0.\(count),0,0,0,0,0,0,0]"
             let body = #"{"Node":"\#(String(repeating: "n", count: count))","Coord":{"Vec":\#(vector)}}"#
             _ = world.text("PUT", "/v1/coordinate/update", body)
         }
+
         world.advance(by: .seconds(1))
         expectEqual(nodes("/v1/query/near/execute").first, "nnn")
+
         let nearest = (1...6).reversed().map { String(repeating: "n", count: $0) }
         expectEqual(nodes("/v1/query/q/execute?near=nnnnnn"), nearest)
-        let answer = world.send("GET", "/v1/query/ip/execute?limit=1", headers: [("X-Forwarded-For", "10.0.0.4, x")])
+
+        let answer = world.send(
+            "GET",
+            "/v1/query/ip/execute?limit=1",
+            headers: [("X-Forwarded-For", "10.0.0.4, x")]
+        )
         expect(answer.text, contains: "\"Node\": \"nnnn\"")
     }
 
     @Test(arguments: [
         ("limit=x", 500, "Bad limit: strconv.Atoi: parsing \"x\": invalid syntax"),
         (
-            "limit=99999999999999999999", 500,
+            "limit=99999999999999999999",
+            500,
             "Bad limit: strconv.Atoi: parsing \"99999999999999999999\": value out of range"
-        ), ("connect=x", 500, "Error parsing 'connect' value: strconv.ParseBool: parsing \"x\": invalid syntax"),
+        ),
+        ("connect=x", 500, "Error parsing 'connect' value: strconv.ParseBool: parsing \"x\": invalid syntax"),
         ("wait=x", 400, "Invalid wait time"),
-    ]) func execute_refusesItsParameters(parameter: String, status: Int, text: String) {
+    ])
+    func execute_refusesItsParameters(parameter: String, status: Int, text: String) {
         let answer = world.text("GET", "/v1/query/q/execute?" + parameter)
         expectEqual(answer.status, status)
         expectEqual(answer.text, text)
@@ -77,7 +98,8 @@ struct PreparedQueryEndpointTests {
 
     @Test func methods_areThoseOfEachPath() {
         for (path, method, allowed) in [
-            ("/v1/query/x", "POST", "GET,PUT,DELETE"), ("/v1/query/x/execute", "PUT", "GET"),
+            ("/v1/query/x", "POST", "GET,PUT,DELETE"),
+            ("/v1/query/x/execute", "PUT", "GET"),
             ("/v1/query/x/explain", "DELETE", "GET"),
         ] {
             let answer = world.send(method, path)
@@ -85,6 +107,7 @@ struct PreparedQueryEndpointTests {
             expectEqual(answer.headers[.allow], allowed)
             expectEqual(answer.text, "method \(method) not allowed")
         }
+
         expectEqual(world.send("OPTIONS", "/v1/query/x/execute").headers[.allow], "OPTIONS,GET")
         expectEqual(world.send("OPTIONS", "/v1/query").headers[.allow], "OPTIONS,GET,POST")
     }
@@ -108,7 +131,8 @@ struct PreparedQueryEndpointTests {
         ),
         (#"{"Name":"x","Service":{"Service":"w"},"DNS":{"TTL":"x"}}"#, "Bad DNS TTL 'x': time: invalid duration \"x\""),
         (#"{"Name":"x","Service":{"Service":"w"},"DNS":{"TTL":"-1s"}}"#, "DNS TTL '-1000000000', must be >=0"),
-    ]) func create_refusesInConsulsWords(body: String, text: String) {
+    ])
+    func create_refusesInConsulsWords(body: String, text: String) {
         expectEqual(world.text("POST", "/v1/query", body).text, "Invalid prepared query: " + text)
     }
 
@@ -123,13 +147,19 @@ struct PreparedQueryEndpointTests {
         register("n")
         _ = create(#"{"Name":"q","Service":{"Service":"web"}}"#)
         expectEqual(nodes("/v1/query/q/execute?cached"), ["n"])
+
         register("nn")
         world.advance(by: .seconds(2))
         let old = world.send("GET", "/v1/query/q/execute?cached")
         expectEqual(old.headers[.cache], "HIT")
         expectEqual(old.headers[.age], "2")
         expectEqual(nodes("/v1/query/q/execute?cached"), ["n"])
-        let new = world.send("GET", "/v1/query/q/execute?cached", headers: [("Cache-Control", "max-age=1")])
+
+        let new = world.send(
+            "GET",
+            "/v1/query/q/execute?cached",
+            headers: [("Cache-Control", "max-age=1")]
+        )
         expectEqual(new.headers[.cache], "MISS")
         expectEqual(nodes("/v1/query/q/execute?cached").count, 2)
         expect(world.text("GET", "/v1/query/none/execute?cached") == (500, "Query not found"))

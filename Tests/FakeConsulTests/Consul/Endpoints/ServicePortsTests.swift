@@ -25,10 +25,18 @@ struct ServicePortsTests {
     @Test func olderReleases_knowNoPorts() throws {
         let world = try world("1.21")
         let refusal = #"json: unknown field "Ports""#
-        expectEqual(world.text("PUT", "/v1/agent/service/register", Self.web).text, "Request decode failed: " + refusal)
+        expectEqual(
+            world.text("PUT", "/v1/agent/service/register", Self.web).text,
+            "Request decode failed: " + refusal
+        )
+
         let operation = #"[{"Service":{"Verb":"get","Node":"n1","Service":{"ID":"web","Ports":null}}}]"#
         expectEqual(world.text("PUT", "/v1/txn", operation).text, "Failed to parse body: " + refusal)
-        world.write("/v1/catalog/register", #"{"Node":"n1","Address":"10.0.0.1","Service":{"Service":"web"}}"#)
+
+        world.write(
+            "/v1/catalog/register",
+            #"{"Node":"n1","Address":"10.0.0.1","Service":{"Service":"web"}}"#
+        )
         expect(!world.send("GET", "/v1/catalog/service/web").text.contains("ServicePorts"))
         expectEqual(world.ask("web.service.http.port.consul", .srv).code, .nameError)
     }
@@ -42,7 +50,10 @@ struct ServicePortsTests {
         world.write("/v1/agent/service/register", #"{"Name":"web","Ports":\#(other)}"#)
         world.advance(by: .seconds(120))
         try expectEqual(world.json("/v1/agent/service/web")["Port"], .number("81"))
-        try expectEqual(world.json("/v1/catalog/service/web").elements.first?["ServicePort"], .number("80"))
+        try expectEqual(
+            world.json("/v1/catalog/service/web").elements.first?["ServicePort"],
+            .number("80")
+        )
         expectEqual(world.index("/v1/catalog/service/web"), index)
     }
 
@@ -52,7 +63,10 @@ struct ServicePortsTests {
         try expect(world.json("/v1/agent/services?filter=Port==80")["web"] != nil)
         try expect(world.json("/v1/catalog/service/web?filter=ServicePort==80").elements.isEmpty)
         try expect(world.json("/v1/health/service/web?filter=Service.Port==80").elements.isEmpty)
-        expectEqual(world.send("GET", "/v1/catalog/service/web?filter=ServicePorts+is+empty").status.code, 500)
+        expectEqual(
+            world.send("GET", "/v1/catalog/service/web?filter=ServicePorts+is+empty").status.code,
+            500
+        )
     }
 
     @Test func snapshots_haveThePorts() throws {
@@ -65,8 +79,16 @@ struct ServicePortsTests {
 
     @Test func srvAnswers_haveThePort_inEverySpelling() throws {
         let world = try catalog()
-        for name in ["web.service.admin.port", "_web._tcp.service.dc1.dc.admin.port", "web.service.admin.port.dc1.dc"] {
-            expectEqual(world.ask(name + ".consul", .srv).answers.first?.text.contains(" 81 "), true, name)
+        for name in [
+            "web.service.admin.port",
+            "_web._tcp.service.dc1.dc.admin.port",
+            "web.service.admin.port.dc1.dc",
+        ] {
+            expectEqual(
+                world.ask(name + ".consul", .srv).answers.first?.text.contains(" 81 "),
+                true,
+                name
+            )
         }
     }
 
@@ -77,8 +99,13 @@ struct ServicePortsTests {
             ("1.21", #""Weights":{"Passing":"5"}"#, "Weights.Weights.Passing of type int"),
             ("1.22", #""Weights":{"Passing":"5"}"#, "Weights.Alias.Weights.Passing of type int"),
         ]
+
         for (release, member, place) in expected {
-            let found = try world(release).text("PUT", "/v1/agent/service/register", #"{"Name":"web",\#(member)}"#).text
+            let found = try world(release).text(
+                "PUT",
+                "/v1/agent/service/register",
+                #"{"Name":"web",\#(member)}"#
+            ).text
             expect(found, hasSuffix: "Go struct field " + place, found)
         }
     }

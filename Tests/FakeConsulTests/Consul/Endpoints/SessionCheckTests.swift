@@ -27,9 +27,8 @@ struct SessionCheckTests {
         }
     }
 
-    @Test(arguments: [("ttl", "1.22"), ("session", "1.20")]) func otherCriticalCheck_rejectsTheSession(
-        _ type: String, _ release: String
-    ) throws {
+    @Test(arguments: [("ttl", "1.22"), ("session", "1.20")])
+    func otherCriticalCheck_rejectsTheSession(_ type: String, _ release: String) throws {
         let response = try world(type: type, release: release).text("PUT", "/v1/session/create", Self.session)
         expect(response.text, hasSuffix: "Check 'alive' is in critical state", response.text)
     }

@@ -9,14 +9,20 @@ import Testing
 struct SessionEndpointTests {
     let world: TestWorld
 
-    init() throws { world = try TestWorld() }
+    init() throws {
+        world = try TestWorld()
+    }
 
     /// A member of the session, as JSON.
     private func member(_ name: String, of id: String) -> String {
         let body = world.send("GET", "/v1/session/info/" + id).body
-        guard case .array(let list)? = try? JSONParser.parse(body), case .object(let members)? = list.first,
+        guard case .array(let list)? = try? JSONParser.parse(body),
+            case .object(let members)? = list.first,
             let value = members.first(where: { $0.name == name })?.value
-        else { return "absent" }
+        else {
+            return "absent"
+        }
+
         var json = JSONWriter()
         json.value(value)
         return String(decoding: json.bytes, as: UTF8.self)
@@ -36,9 +42,15 @@ struct SessionEndpointTests {
     }
 
     @Test(arguments: [
-        ("999", "999000000000"), ("1000", "1000"), ("\"500ns\"", "500000000000"), ("\"-1s\"", "-1000000000000000000"),
-        ("true", "0"), ("15e9", "15000000000"), ("null", "15000000000"),
-    ]) func lockDelay_belowAThousand_isInSeconds(written: String, kept: String) {
+        ("999", "999000000000"),
+        ("1000", "1000"),
+        ("\"500ns\"", "500000000000"),
+        ("\"-1s\"", "-1000000000000000000"),
+        ("true", "0"),
+        ("15e9", "15000000000"),
+        ("null", "15000000000"),
+    ])
+    func lockDelay_belowAThousand_isInSeconds(written: String, kept: String) {
         let id = world.session("{\"LockDelay\":\(written)}")
         expectEqual(member("LockDelay", of: id), kept)
     }
@@ -52,7 +64,8 @@ struct SessionEndpointTests {
         expectEqual(member("NodeChecks", of: world.session(#"{"NodeChecks":null}"#)), "null")
         expectEqual(
             member("Checks", of: world.session(#"{"Checks":["serfHealth","serfHealth"]}"#)),
-            #"["serfHealth","serfHealth"]"#)
+            #"["serfHealth","serfHealth"]"#
+        )
         expectEqual(member("Checks", of: world.session(#"{"Checks":["x"],"NodeChecks":[]}"#)), "absent")
     }
 
@@ -66,7 +79,8 @@ struct SessionEndpointTests {
             "json: cannot unmarshal number into Go struct field .Alias.Behavior of type structs.SessionBehavior"
         ),
         ("[]", "json: cannot unmarshal array into Go value of type struct { LockDelay interface {}; *structs.Alias }"),
-    ]) func decoding_refusesInGosWords(body: String, message: String) {
+    ])
+    func decoding_refusesInGosWords(body: String, message: String) {
         let answer = world.text("PUT", "/v1/session/create", body)
         expectEqual(answer.status, 400)
         expectEqual(answer.text, "Request decode failed: " + message)
@@ -80,16 +94,20 @@ struct SessionEndpointTests {
                 #""Name":"\#(check)","Status":"passing","Type":"session","Definition":{"SessionName":"\#(session)"}"#
             world.write("/v1/catalog/register", #"{"Node":"n","Address":"x","Check":{\#(body)}}"#)
         }
+
         let first = world.session(#"{"Node":"n","Name":"first","NodeChecks":[]}"#)
         _ = world.session(#"{"Node":"n","Name":"second","NodeChecks":["a"]}"#)
         _ = world.session(#"{"Node":"n","Name":"third","NodeChecks":["b"]}"#)
         try expectEqual(world.json("/v1/health/state/passing").elements.count, 3)
+
         world.write("/v1/session/destroy/" + first)
         try expectEqual(world.json("/v1/session/list").shown, "[]")
         try expectEqual(world.json("/v1/health/state/critical").elements.count, 2)
     }
 
-    @Test func unknownMembers_areIgnored() { world.write("/v1/session/create", #"{"Nope":1}"#) }
+    @Test func unknownMembers_areIgnored() {
+        world.write("/v1/session/create", #"{"Nope":1}"#)
+    }
 
     @Test func ttl_ofNought_isNone() {
         expectEqual(member("TTL", of: world.session(#"{"TTL":"0s"}"#)), "\"0s\"")

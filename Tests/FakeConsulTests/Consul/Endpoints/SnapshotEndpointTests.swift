@@ -8,11 +8,19 @@ import Testing
 struct SnapshotEndpointTests {
     let world: TestWorld
 
-    init() throws { world = try TestWorld() }
+    init() throws {
+        world = try TestWorld()
+    }
 
     private func keys() -> [String] {
         let list = JSONValue.reading(world.send("GET", "/v1/kv/?keys").body)?.elements ?? []
-        return list.compactMap { if case .string(let key) = $0 { key } else { nil } }
+        return list.compactMap {
+            if case .string(let key) = $0 {
+                key
+            } else {
+                nil
+            }
+        }
     }
 
     @Test func restore_bringsTheStateBack_andSessionsEndAfterIt() throws {
@@ -21,12 +29,14 @@ struct SnapshotEndpointTests {
         let archive = world.send("GET", "/v1/snapshot")
         expectEqual(archive.status, .ok)
         expectEqual(archive.headers[.contentType], "application/x-gzip")
+
         _ = world.text("PUT", "/v1/session/destroy/" + session)
         _ = world.text("PUT", "/v1/kv/later", "2")
         let answer = world.send("PUT", "/v1/snapshot", body: archive.body)
         expectEqual(answer.status, .ok)
         expect(answer.body.isEmpty)
         expectEqual(keys(), ["lock"])
+
         _ = world.text("PUT", "/v1/kv/after", "3")
         world.advance(by: .seconds(25))
         expectEqual(keys(), ["after"])
@@ -40,16 +50,25 @@ struct SnapshotEndpointTests {
         let index = world.send("GET", "/v1/kv/a").headers[.consulIndex] ?? ""
         let waiting = world.submit("GET", "/v1/kv/a?raw&index=\(index)&wait=60s")
         expect(world.isWaiting(waiting))
+
         _ = world.send("PUT", "/v1/snapshot", body: archive.body)
         let answer = world.answer(to: waiting, within: .seconds(1))
         expectEqual(answer.map { $0.0.text }, "2")
         expectEqual(answer?.0.headers[.consulIndex], index)
+
         let start = world.now
         let next = try require(
-            world.answer(to: world.submit("GET", "/v1/kv/a?raw&index=\(index)&wait=16s"), within: .seconds(20)))
+            world.answer(
+                to: world.submit("GET", "/v1/kv/a?raw&index=\(index)&wait=16s"),
+                within: .seconds(20)
+            )
+        )
         expectEqual(next.0.text, "1")
         expectAtLeast(next.1 - start, .seconds(16))
-        try expectLessThan(require(next.0.headers[.consulIndex].flatMap { UInt64($0) }), require(UInt64(index)))
+        try expectLessThan(
+            require(next.0.headers[.consulIndex].flatMap { UInt64($0) }),
+            require(UInt64(index))
+        )
     }
 
     /// The streaming backend subscribes again, and goes on waiting for a change.
@@ -78,7 +97,10 @@ struct SnapshotEndpointTests {
         var archive = world.send("GET", "/v1/snapshot").body
         archive[archive.count / 2] ^= 0x55
         expectEqual(world.send("PUT", "/v1/snapshot", body: archive).status, .internalServerError)
-        expectEqual(world.text("PUT", "/v1/snapshot", "junk").text, "failed to decompress snapshot: unexpected EOF")
+        expectEqual(
+            world.text("PUT", "/v1/snapshot", "junk").text,
+            "failed to decompress snapshot: unexpected EOF"
+        )
         expectEqual(world.text("PUT", "/v1/snapshot?stale", "x").text, "stale not allowed for restore")
         expectEqual(keys(), ["a"])
     }
@@ -88,13 +110,18 @@ extension SnapshotEndpointTests {
     /// The authority goes along: leaves that were issued before are still trusted.
     @Test func restore_keepsTheAuthorityAndTheEntries() throws {
         _ = world.text(
-            "PUT", "/v1/config", #"{"Kind":"service-defaults","Name":"web","Protocol":"http","Meta":{"a":"b"}}"#)
+            "PUT",
+            "/v1/config",
+            #"{"Kind":"service-defaults","Name":"web","Protocol":"http","Meta":{"a":"b"}}"#
+        )
+
         let before = ["/v1/agent/connect/ca/roots", "/v1/config/service-defaults/web", "/v1/query"].map {
             world.text("GET", $0).text
         }
         let archive = world.send("GET", "/v1/snapshot").body
         _ = world.text("DELETE", "/v1/config/service-defaults/web")
         expectEqual(world.send("PUT", "/v1/snapshot", body: archive).status, .ok)
+
         let after = ["/v1/agent/connect/ca/roots", "/v1/config/service-defaults/web", "/v1/query"].map {
             world.text("GET", $0).text
         }

@@ -8,7 +8,9 @@ import Testing
 struct StatusEndpointTests {
     let world: TestWorld
 
-    init() throws { world = try TestWorld() }
+    init() throws {
+        world = try TestWorld()
+    }
 
     @Test func leaderAndPeers_areAddresses() {
         expect(world.text("GET", "/v1/status/leader") == (200, "\"127.0.0.1:28300\""))

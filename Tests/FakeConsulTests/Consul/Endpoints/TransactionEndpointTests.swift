@@ -9,7 +9,9 @@ import Testing
 struct TransactionEndpointTests {
     let world: TestWorld
 
-    init() throws { world = try TestWorld() }
+    init() throws {
+        world = try TestWorld()
+    }
 
     private func transact(_ body: String) -> (status: Int, text: String) {
         let answer = world.text("PUT", "/v1/txn", body)
@@ -21,9 +23,12 @@ struct TransactionEndpointTests {
         (
             #"[{"KV":{"Verb":1}}]"#,
             "json: cannot unmarshal number into Go struct field KVTxnOp.KV.Verb of type api.KVOp"
-        ), (#"[{"KV":[]}]"#, "json: cannot unmarshal array into Go struct field TxnOp.KV of type api.KVTxnOp"),
-        (#"[{"Node":{"Node":{"Nope":1}}}]"#, #"json: unknown field "Nope""#), ("", "EOF"),
-    ]) func decoding_refusesInGosWords(body: String, message: String) {
+        ),
+        (#"[{"KV":[]}]"#, "json: cannot unmarshal array into Go struct field TxnOp.KV of type api.KVTxnOp"),
+        (#"[{"Node":{"Node":{"Nope":1}}}]"#, #"json: unknown field "Nope""#),
+        ("", "EOF"),
+    ])
+    func decoding_refusesInGosWords(body: String, message: String) {
         let answer = transact(body)
         expectEqual(answer.status, 400)
         expectEqual(answer.text, "Failed to parse body: " + message)
@@ -32,7 +37,10 @@ struct TransactionEndpointTests {
     @Test func emptyElements_areNotCounted() {
         let answer = transact(#"[{}, {}, {"KV":{"Verb":"get","Key":"no"}}]"#)
         expectEqual(answer.status, 409)
-        expect(answer.text, hasPrefix: #"{"Results":null,"Errors":[{"OpIndex":0,"What":"key\"no\"doesn'texist"}]"#)
+        expect(
+            answer.text,
+            hasPrefix: #"{"Results":null,"Errors":[{"OpIndex":0,"What":"key\"no\"doesn'texist"}]"#
+        )
     }
 
     @Test func operations_areLimitedInNumber() {
@@ -40,6 +48,7 @@ struct TransactionEndpointTests {
         func body(_ count: Int) -> String {
             "[" + Array(repeating: operation, count: count).joined(separator: ",") + "]"
         }
+
         expectEqual(transact(body(128)).status, 200)
         let answer = world.text("PUT", "/v1/txn", body(129))
         expectEqual(answer.status, 413)
@@ -55,7 +64,8 @@ struct TransactionEndpointTests {
     @Test func emptyKeys_areForTreesOnly() {
         expectEqual(
             transact(#"[{"KV":{"Verb":"set"}}]"#).text,
-            #"{"Results":null,"Errors":[{"OpIndex":0,"What":"Mustprovidekey"}]}"#)
+            #"{"Results":null,"Errors":[{"OpIndex":0,"What":"Mustprovidekey"}]}"#
+        )
         expectEqual(transact(#"[{"KV":{"Verb":"delete-tree"}}]"#).text, #"{"Results":[],"Errors":null}"#)
     }
 
@@ -66,7 +76,9 @@ struct TransactionEndpointTests {
         _ = world.send("PUT", "/v1/session/destroy/" + holder)
         let answer = transact(#"[{"KV":{"Verb":"lock","Key":"l","Session":"\#(other)"}}]"#)
         expectEqual(
-            answer.text, #"{"Results":null,"Errors":[{"OpIndex":0,"What":"failedtolockkey\"l\"duetolockdelay"}]}"#)
+            answer.text,
+            #"{"Results":null,"Errors":[{"OpIndex":0,"What":"failedtolockkey\"l\"duetolockdelay"}]}"#
+        )
     }
 
     @Test func catalogRecords_areAnsweredAsStored() {
@@ -74,12 +86,17 @@ struct TransactionEndpointTests {
             #"[{"Node":{"Verb":"set","Node":{"Node":"n2","Address":"10.0.0.2"}}},"#
                 + #"{"Service":{"Verb":"set","Node":"n2","Service":{"Service":"web","Port":80}}},"#
                 + #"{"Check":{"Verb":"set","Check":{"Node":"n2","Name":"c","Status":"passing","ServiceID":"web","#
-                + #""Definition":"# + #"{"Interval":"10s","TimeoutDuration":5000000000}}}}]"#)
+                + #""Definition":"# + #"{"Interval":"10s","TimeoutDuration":5000000000}}}}]"#
+        )
         expectEqual(answer.status, 200)
-        expect(answer.text, contains: #"{"Node":{"ID":"","Node":"n2","Address":"10.0.0.2","Datacenter":"dc1""#)
         expect(
             answer.text,
-            contains: #"{"Service":{"ID":"web","Service":"web","Tags":null,"Address":"","Meta":null,"Port":80,"#)
+            contains: #"{"Node":{"ID":"","Node":"n2","Address":"10.0.0.2","Datacenter":"dc1""#
+        )
+        expect(
+            answer.text,
+            contains: #"{"Service":{"ID":"web","Service":"web","Tags":null,"Address":"","Meta":null,"Port":80,"#
+        )
         expect(answer.text, contains: #""CheckID":"c","Name":"c","Status":"passing""#)
         expect(answer.text, contains: #""ServiceName":"web""#)
         expect(answer.text, contains: #""Definition":{"Interval":"10s","Timeout":"5s"}"#)

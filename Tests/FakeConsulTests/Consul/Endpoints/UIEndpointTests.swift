@@ -10,9 +10,13 @@ import Testing
 struct UIEndpointTests {
     let world: TestWorld
 
-    init() throws { world = try TestWorld() }
+    init() throws {
+        world = try TestWorld()
+    }
 
-    private func register(_ body: String) { world.write("/v1/catalog/register", body) }
+    private func register(_ body: String) {
+        world.write("/v1/catalog/register", body)
+    }
 
     @Test func nodes_haveTheVersionOfTheMemberAtTheirAddress() throws {
         register(#"{"Node":"n1","Address":"127.0.0.1","NodeMeta":{"a":"b"}}"#)
@@ -22,6 +26,7 @@ struct UIEndpointTests {
         expectEqual(nodes[0]["Meta"]?.canonical, #"{"a":"b","consul-version":"1.22.0"}"# as String?)
         expectEqual(nodes[1]["Meta"]?.isNull, true)
         expectEqual(nodes[1]["Services"]?.elements.isEmpty, true)
+
         // Nothing of it is kept.
         try expectEqual(world.json("/v1/catalog/node/n1")["Node"]?["Meta"]?.canonical, #"{"a":"b"}"#)
     }
@@ -48,11 +53,14 @@ struct UIEndpointTests {
             {"Node":"n1","Address":"a","Service":{"Service":"side","Kind":"connect-proxy","Port":1,
              "Proxy":{"DestinationServiceName":"web","Mode":"transparent"}},
              "Check":{"CheckID":"c","ServiceID":"side","Status":"critical"}}
-            """#)
+            """#
+        )
+
         register(#"{"Node":"n2","Address":"b","Service":{"Service":"nat","Port":1,"Connect":{"Native":true}}}"#)
         let services = try world.json("/v1/internal/ui/services").elements
         expectEqual(services.map { $0["Name"]?.text }, ["consul", "nat", "side", "web"])
         expectEqual(services.dropFirst().first?["ConnectNative"]?.canonical, "true")
+
         let web = try require(services.last)
         expectEqual(web["InstanceCount"]?.integer, 0)
         expectEqual(web["ChecksCritical"]?.integer, 1)
@@ -65,9 +73,14 @@ struct UIEndpointTests {
     @Test func overview_isMadeEveryNineSeconds() throws {
         world.advance(by: .seconds(8))
         expect(world.text("GET", "/v1/internal/ui/catalog-overview").text, contains: "\"Nodes\": null")
+
         world.advance(by: .seconds(1))
         register(#"{"Node":"n1","Address":"a","Check":{"CheckID":"c","Name":"n","Status":"warning"}}"#)
-        try expectEqual(world.json("/v1/internal/ui/catalog-overview")["Nodes"]?.elements.first?["Total"]?.integer, 1)
+        try expectEqual(
+            world.json("/v1/internal/ui/catalog-overview")["Nodes"]?.elements.first?["Total"]?.integer,
+            1
+        )
+
         world.advance(by: .seconds(9))
         let overview = try world.json("/v1/internal/ui/catalog-overview")
         expectEqual(
@@ -75,7 +88,8 @@ struct UIEndpointTests {
             #"{"Checks":[{"Critical":0,"Name":"Serf Health Status","Passing":1,"Total":1,"Warning":0},"#
                 + #"{"Critical":0,"Name":"n","Passing":0,"Total":1,"Warning":1}],"#
                 + #""Nodes":[{"Critical":0,"Passing":1,"Total":2,"Warning":1}],"#
-                + #""Services":[{"Critical":0,"Name":"consul","Passing":1,"Total":1,"Warning":0}]}"#)
+                + #""Services":[{"Critical":0,"Name":"consul","Passing":1,"Total":1,"Warning":0}]}"#
+        )
     }
 
     @Test func read_blocksUntilItsIndexMoves() {

@@ -15,13 +15,20 @@ struct UIMetricsEndpointTests {
 
     @Test func request_goesToTheServer_withItsQueryAndWithoutTheToken() throws {
         let world = try Self.world(
-            #"{"base_url":"http://prom:9090/base","add_headers":[{"name":"authorization","value":"Basic eDp5"}]}"#)
+            #"{"base_url":"http://prom:9090/base","add_headers":[{"name":"authorization","value":"Basic eDp5"}]}"#
+        )
         let id = world.submit(
-            "GET", "/v1/internal/ui/metrics-proxy/api/v1/query?query=up%7B%7D",
+            "GET",
+            "/v1/internal/ui/metrics-proxy/api/v1/query?query=up%7B%7D",
             headers: [
-                ("X-Consul-Token", "secret"), ("Accept", "text/*"), ("Connection", "X-Gone"), ("X-Gone", "1"),
+                ("X-Consul-Token", "secret"),
+                ("Accept", "text/*"),
+                ("Connection", "X-Gone"),
+                ("X-Gone", "1"),
                 ("X-Forwarded-For", "10.1.1.1"),
-            ])
+            ]
+        )
+
         let passed = try require(world.relayed.first)
         expectEqual(passed.id, id)
         expect(world.isWaiting(id))
@@ -29,16 +36,27 @@ struct UIMetricsEndpointTests {
         expectEqual(
             String(decoding: passed.request.bytes, as: UTF8.self),
             "GET /base/api/v1/query?query=up%7B%7D HTTP/1.1\r\nHost: localhost\r\nAccept: text/*\r\n"
-                + "Authorization: Basic eDp5\r\nX-Forwarded-For: 10.1.1.1, 127.0.0.1\r\nConnection: close\r\n\r\n")
+                + "Authorization: Basic eDp5\r\nX-Forwarded-For: 10.1.1.1, 127.0.0.1\r\nConnection: close\r\n\r\n"
+        )
     }
 
     @Test func answer_comesBack_withItsStatusAndHeaders() throws {
         let world = try Self.world(Self.prometheus)
         let id = world.submit("GET", "/v1/internal/ui/metrics-proxy/api")
         let headers = HTTPHeaders([
-            (.contentType, "application/xml"), (HTTPHeader("X-Own"), "1"), (HTTPHeader("Keep-Alive"), "5"),
+            (.contentType, "application/xml"),
+            (HTTPHeader("X-Own"), "1"),
+            (HTTPHeader("Keep-Alive"), "5"),
         ])
-        world.answerRelayed(Response(status: .unsupportedMediaType, headers: headers, body: Array("<a/>".utf8)))
+
+        world.answerRelayed(
+            Response(
+                status: .unsupportedMediaType,
+                headers: headers,
+                body: Array("<a/>".utf8)
+            )
+        )
+
         let (response, _) = try require(world.answer(to: id, within: .zero))
         expectEqual(response.status, .unsupportedMediaType)
         expectEqual(response.body, Array("<a/>".utf8))
@@ -69,17 +87,24 @@ struct UIMetricsEndpointTests {
     @Test func request_isRefused_unlessItsPathIsAllowed() throws {
         let plain = try TestWorld(json: #"{"ui_config":{"enabled":false}}"#)
         expectEqual(plain.text("GET", "/v1/internal/ui/metrics-proxy/x").text, "UI is not enabled")
+
         let without = try TestWorld(json: #"{"ui_config":{"enabled":true}}"#)
-        expectEqual(without.text("GET", "/v1/internal/ui/metrics-proxy/x").text, "Metrics proxy is not enabled")
+        expectEqual(
+            without.text("GET", "/v1/internal/ui/metrics-proxy/x").text,
+            "Metrics proxy is not enabled"
+        )
+
         let world = try Self.world(Self.prometheus)
         expectEqual(world.text("GET", "/v1/internal/ui/metrics-proxy/other").status, 403)
         expectEqual(world.text("GET", "/v1/internal/ui/metrics-proxy/api%2F..%2Fother").status, 403)
+
         let open = try Self.world(#"{"base_url":"http://prom:9090/base"}"#)
         for path in ["%252e%252e/other", "%25zz"] {
             let answer = open.text("GET", "/v1/internal/ui/metrics-proxy/\(path)")
             expectEqual(answer.status, 400, "\(path)")
             expectEqual(answer.text, "Invalid path.", "\(path)")
         }
+
         expect(world.relayed.isEmpty)
         expect(open.relayed.isEmpty)
     }
@@ -87,10 +112,17 @@ struct UIMetricsEndpointTests {
     @Test func tokenOfTheConfiguration_isNotUsed() throws {
         let tokens = #"{"initial_management":"root","default":"root"}"#
         let world = try Self.world(
-            Self.prometheus, also: #","acl":{"enabled":true,"default_policy":"deny","tokens":\#(tokens)}"#)
+            Self.prometheus,
+            also: #","acl":{"enabled":true,"default_policy":"deny","tokens":\#(tokens)}"#
+        )
         expectEqual(world.text("GET", "/v1/internal/ui/metrics-proxy/api").status, 403)
         expectEqual(world.text("GET", "/v1/internal/ui/metrics-proxy/api?token=root").status, 403)
-        _ = world.submit("GET", "/v1/internal/ui/metrics-proxy/api", headers: [("X-Consul-Token", "root")])
+
+        _ = world.submit(
+            "GET",
+            "/v1/internal/ui/metrics-proxy/api",
+            headers: [("X-Consul-Token", "root")]
+        )
         expectEqual(world.relayed.count, 1)
     }
 }

@@ -15,9 +15,12 @@ struct GossipCrowdTests {
         harness.fact { pool, now in
             for member in 0..<count {
                 pool.started(member, inCrowd: member >= Self.followed, at: now)
-                if member > 0 { pool.joined(member, to: 0, at: now) }
+                if member > 0 {
+                    pool.joined(member, to: 0, at: now)
+                }
             }
         }
+
         harness.run(.seconds(5))
         let news = harness.seen.count
         harness.mark()
@@ -25,9 +28,11 @@ struct GossipCrowdTests {
     }
 
     @Test func news_growWithTheNumberOfMembers_andNotFaster() {
-        let (few, many) = (pool(500), pool(1_000))
+        let few = pool(500)
+        let many = pool(1_000)
         expectGreaterThan(few.news, 0)
         expectLessThan(many.news, few.news * 21 / 10)
+
         for member in [0, 2, 3, 999] {
             expectEqual(many.harness.pool.reached(from: member).count, 1_000)
             expectEqual(many.harness.pool.knownCount(by: member), 1_000)
@@ -43,12 +48,14 @@ struct GossipCrowdTests {
         }
         expectEqual(harness.status(150, by: 0), .alive)
         expectEqual(harness.status(1, by: 100), .alive)
+
         // The crowd's views of itself are not simulated.
         expectEqual(harness.status(150, by: 100), .failed)
         harness.run(.seconds(60))
         expectEqual(harness.status(150, by: 0), .failed)
         expectEqual(harness.status(1, by: 100), .failed)
         expectEqual(harness.times(of: 1, .failed).count, 198)
+
         let times = harness.times(of: 150, .failed)
         expectEqual(times.count, 2)
         expect(times.allSatisfy { (5...15).contains($0) })
@@ -60,8 +67,10 @@ struct GossipCrowdTests {
         harness.run(.seconds(60))
         harness.fact { $0.follow(20, at: $1) }
         expectEqual(harness.status(40, by: 20), .failed)
+
         harness.fact { $0.stopped(41, at: $1) }
         expectEqual(harness.status(41, by: 20), .alive)
+
         harness.fact { $0.started(40, at: $1) }
         harness.fact { $0.joined(40, to: 0, at: $1) }
         harness.run(.seconds(60))
@@ -75,11 +84,13 @@ struct GossipCrowdTests {
         harness.run(.seconds(1))
         harness.fact { $0.follow(20, at: $1) }
         expectEqual(harness.status(40, by: 20), .alive)
+
         harness.run(.seconds(60))
         let times = harness.times(of: 40, .failed, by: [0, 20])
         expectEqual(times.count, 2)
         expectAtMost(times[1] - times[0], 0.35)
         expectEqual(harness.status(40, by: 20), .failed)
+
         harness.run(.seconds(73 * 3600))
         expectEqual(harness.status(40, by: 20), Member.Status.none)
     }
@@ -90,6 +101,7 @@ struct GossipCrowdTests {
         harness.run(.seconds(60))
         harness.fact { $0.follow(20, at: $1) }
         expectEqual([harness.status(20, by: 30), harness.status(30, by: 20)], [.failed, .failed])
+
         harness.fact { $0.leaves(21, at: $1) }
         harness.run(.milliseconds(250))
         harness.fact { $0.follow(21, at: $1) }
@@ -115,62 +127,97 @@ struct GossipCrowdTests {
                 pool.joined(member, to: 0, at: now)
             }
         }
+
         harness.run(.seconds(1))
         expectEqual(harness.status(20, by: 0), .alive)
+
         // The other one is refused, but sees the crowd all the same.
         harness.fact { $0.follow(21, at: $1) }
         expect(harness.pool.participants[21].isRefused)
         expectEqual(harness.status(30, by: 21), .alive)
     }
 
-    @Test(arguments: [false, true]) func massOutage_needsAsFewPasses_atAnySize(isPause: Bool) {
+    @Test(arguments: [false, true])
+    func massOutage_needsAsFewPasses_atAnySize(isPause: Bool) {
         let passes = [200, 800].map { count in
             var (harness, _) = pool(count)
             let victims = count / 2..<count
             harness.fact { pool, now in
-                for member in victims { isPause ? pool.froze(member, at: now) : pool.stopped(member, at: now) }
+                for member in victims {
+                    isPause ? pool.froze(member, at: now) : pool.stopped(member, at: now)
+                }
             }
+
             harness.run(.seconds(60))
             expect(victims.allSatisfy { harness.status($0, by: 1) == .failed })
+
             harness.fact { pool, now in
-                for member in victims where isPause { pool.resumed(member, at: now) }
+                for member in victims where isPause {
+                    pool.resumed(member, at: now)
+                }
+
                 for member in victims where !isPause {
                     pool.started(member, at: now)
                     pool.joined(member, to: 0, at: now)
                 }
             }
+
             harness.run(.seconds(2))
-            for member in [0, 1, 3, count - 1] { expect(harness.pool.seesAll(member)) }
+            for member in [0, 1, 3, count - 1] {
+                expect(harness.pool.seesAll(member))
+            }
+
             return harness.pool.passes
         }
         expect(passes.allSatisfy { $0 < 10 })
     }
 
     /// Whatever has happened to whom, a pool without faults becomes whole again.
-    @Test(arguments: 1...10 as ClosedRange<UInt64>) func randomFacts_leaveNoWrongView(seed: UInt64) {
+    @Test(arguments: 1...10 as ClosedRange<UInt64>)
+    func randomFacts_leaveNoWrongView(seed: UInt64) {
         var (harness, _) = pool(40)
         var random = SeededRandom(seed: seed)
         func revive(_ member: Int) {
             harness.fact { pool, now in
-                guard pool.participants[member].condition == .dead else { return pool.resumed(member, at: now) }
+                guard pool.participants[member].condition == .dead else {
+                    return pool.resumed(member, at: now)
+                }
+
                 pool.started(member, at: now)
                 let contact = (0..<40).first { $0 != member && pool.isGossiping($0) }
-                if let contact { pool.joined(member, to: contact, at: now) }
+                if let contact {
+                    pool.joined(member, to: contact, at: now)
+                }
             }
         }
+
         for _ in 0..<200 {
             let member = Int(random.below(40))
             switch random.below(10) {
-            case 0, 1: harness.fact { $0.stopped(member, at: $1) }
-            case 2: harness.fact { $0.froze(member, at: $1) }
-            case 3: harness.fact { if member % 4 == 0 { $0.follow(member, at: $1) } }
-            case 4: harness.split(member % 2 == 0 ? [] : [Array(0..<member), Array(member..<40)])
-            default: revive(member)
+            case 0, 1:
+                harness.fact { $0.stopped(member, at: $1) }
+            case 2:
+                harness.fact { $0.froze(member, at: $1) }
+            case 3:
+                harness.fact {
+                    if member % 4 == 0 {
+                        $0.follow(member, at: $1)
+                    }
+                }
+            case 4:
+                harness.split(member % 2 == 0 ? [] : [Array(0..<member), Array(member..<40)])
+            default:
+                revive(member)
             }
+
             harness.run(random.duration(upTo: member < 30 ? .milliseconds(100) : .seconds(20)))
         }
+
         harness.split([])
-        for member in 0..<40 { revive(member) }
+        for member in 0..<40 {
+            revive(member)
+        }
+
         harness.run(.seconds(120))
         expectEqual((0..<40).filter { !harness.pool.seesAll($0) }, [])
     }
@@ -179,11 +226,16 @@ struct GossipCrowdTests {
         var (harness, _) = pool(300)
         harness.split([Array(0..<150), Array(150..<300)])
         expectEqual(harness.pool.reached(from: 200).count, 150)
+
         harness.run(.seconds(60))
         expectEqual(harness.status(200, by: 0), .failed)
         expectEqual(harness.status(0, by: 200), .failed)
+
         harness.split([])
         harness.run(.seconds(120))
-        for member in [0, 100, 200] { expect(harness.pool.seesAll(member)) }
+
+        for member in [0, 100, 200] {
+            expect(harness.pool.seesAll(member))
+        }
     }
 }

@@ -12,7 +12,9 @@ struct GossipDistributionTests {
 
     private func sample(_ body: (UInt64) -> [Double]) -> Sample {
         var sample = Sample()
-        for seed in Self.seeds { sample.add(body(seed)) }
+        for seed in Self.seeds {
+            sample.add(body(seed))
+        }
         return sample
     }
 
@@ -40,6 +42,7 @@ struct GossipDistributionTests {
             pool.run(.seconds(12))
             alive.add(pool.times(of: 5, .alive))
         }
+
         expect(failed.agrees(with: (5.03, 5.68, 7.31)), "\(failed.least) \(failed.median) \(failed.most)")
         expect(alive.agrees(with: (0.01, 0.02, 0.16)), "\(alive.least) \(alive.median) \(alive.most)")
     }
@@ -56,7 +59,10 @@ struct GossipDistributionTests {
             return pool.times(of: 5, .alive)
         }
         expectEqual(restart.count, 5 * Self.seeds.count)
-        expect(restart.agrees(with: (0.08, 0.16, 0.39)), "\(restart.least) \(restart.median) \(restart.most)")
+        expect(
+            restart.agrees(with: (0.08, 0.16, 0.39)),
+            "\(restart.least) \(restart.median) \(restart.most)"
+        )
     }
 
     @Test func majority_seesTheIsolatedOneAsFailed_longBeforeThatOneSeesIt() {
@@ -69,8 +75,15 @@ struct GossipDistributionTests {
             majority.add(pool.times(of: 0, .failed))
             isolated.add(Array((1...5).flatMap { pool.times(of: $0, .failed, by: [0]) }.sorted().prefix(1)))
         }
-        expect(majority.agrees(with: (5.10, 5.88, 8.5)), "\(majority.least) \(majority.median) \(majority.most)")
-        expect(isolated.agrees(with: (25.1, 25.6, 26.1)), "\(isolated.least) \(isolated.median) \(isolated.most)")
+
+        expect(
+            majority.agrees(with: (5.10, 5.88, 8.5)),
+            "\(majority.least) \(majority.median) \(majority.most)"
+        )
+        expect(
+            isolated.agrees(with: (25.1, 25.6, 26.1)),
+            "\(isolated.least) \(isolated.median) \(isolated.most)"
+        )
     }
 
     @Test func minorityOfTwo_needsOneConfirmation() {
@@ -80,7 +93,10 @@ struct GossipDistributionTests {
             pool.run(.seconds(60))
             return (2...4).flatMap { pool.times(of: $0, .failed, by: [0, 1]) }
         }
-        expect(minority.agrees(with: (12.4, 13.3, 13.8)), "\(minority.least) \(minority.median) \(minority.most)")
+        expect(
+            minority.agrees(with: (12.4, 13.3, 13.8)),
+            "\(minority.least) \(minority.median) \(minority.most)"
+        )
     }
 
     @Test func wanPool_needsMoreThanHalfAMinute() {
@@ -104,7 +120,10 @@ struct GossipDistributionTests {
             return Array(pool.times(of: 0, .alive).suffix(1))
         }
         expectEqual(reunion.count, Self.seeds.count)
-        expect(reunion.agrees(with: (0.42, 5.48, 32.12)), "\(reunion.least) \(reunion.median) \(reunion.most)")
+        expect(
+            reunion.agrees(with: (0.42, 5.48, 32.12)),
+            "\(reunion.least) \(reunion.median) \(reunion.most)"
+        )
         expectGreaterThan(reunion.most, 25, "\(reunion.most)")
     }
 
@@ -119,7 +138,10 @@ struct GossipDistributionTests {
             return Array(pool.times(of: 0, .alive).suffix(1))
         }
         expectEqual(reunion.count, Self.seeds.count)
-        expect(reunion.agrees(with: (0.47, 1.34, 4.97)), "\(reunion.least) \(reunion.median) \(reunion.most)")
+        expect(
+            reunion.agrees(with: (0.47, 1.34, 4.97)),
+            "\(reunion.least) \(reunion.median) \(reunion.most)"
+        )
     }
 
     @Test func longPartition_isForgotten_withAReconnect() {
@@ -147,8 +169,12 @@ struct GossipDistributionTests {
             leaving.add(pool.times(of: 5, .leaving))
             left.add(pool.times(of: 5, .left))
         }
+
         expectEqual(left.count, 5 * Self.seeds.count)
-        expect(leaving.agrees(with: (0.08, 0.15, 0.27)), "\(leaving.least) \(leaving.median) \(leaving.most)")
+        expect(
+            leaving.agrees(with: (0.08, 0.15, 0.27)),
+            "\(leaving.least) \(leaving.median) \(leaving.most)"
+        )
         expect(left.agrees(with: (0.24, 0.35, 0.51)), "\(left.least) \(left.median) \(left.most)")
     }
 }

@@ -26,7 +26,11 @@ struct GossipHarness {
 
     init(_ count: Int, seed: UInt64 = 1, timings: GossipTimings = .lan) {
         pool = GossipPool(timings: timings, random: SeededRandom(seed: seed))
-        pool.participants = Array(repeating: GossipPool.Participant(condition: .running, circle: 0), count: count)
+        pool.participants = Array(
+            repeating: GossipPool.Participant(condition: .running, circle: 0),
+            count: count
+        )
+
         pool.circles[0] = GossipPool.Circle(members: Array(0..<count), followed: Array(0..<count))
         pool.formComponents()
     }
@@ -45,6 +49,7 @@ struct GossipHarness {
             pool.advance(to: now)
             note()
         }
+
         now = end
     }
 
@@ -58,26 +63,42 @@ struct GossipHarness {
     mutating func split(_ groups: [[Int]]) {
         var silence = GossipPool.Silence(zones: pool.participants.map { _ in -1 })
         for (index, group) in groups.enumerated() {
-            for member in group { silence.zones[member] = index }
-            for other in 0..<index { silence.pairs.insert(MemberPair(index, other)) }
+            for member in group {
+                silence.zones[member] = index
+            }
+            for other in 0..<index {
+                silence.pairs.insert(MemberPair(index, other))
+            }
         }
+
         fact { $0.linksChanged(silence, at: $1) }
     }
 
-    func status(_ subject: Int, by observer: Int) -> Member.Status { pool.status(of: subject, seenBy: observer) }
+    func status(_ subject: Int, by observer: Int) -> Member.Status {
+        pool.status(of: subject, seenBy: observer)
+    }
 
     /// When each observer came to see a member so, in order.
     func times(of subject: Int, _ status: Member.Status, by observers: [Int]? = nil) -> [Double] {
-        seen.filter { news in
-            news.subject == subject && news.status == status && news.observer != subject
-                && (observers?.contains(news.observer) ?? true)
-        }.map(\.after)
+        seen
+            .filter { news in
+                news.subject == subject && news.status == status && news.observer != subject
+                    && (observers?.contains(news.observer) ?? true)
+            }
+            .map(\.after)
     }
 
     private mutating func note() {
         for news in pool.takeNews() {
             let after = Double((now - marked).nanoseconds) / 1e9
-            seen.append(Seen(observer: news.observer, subject: news.subject, status: news.status, after: after))
+            seen.append(
+                Seen(
+                    observer: news.observer,
+                    subject: news.subject,
+                    status: news.status,
+                    after: after
+                )
+            )
         }
     }
 }
@@ -86,7 +107,9 @@ struct GossipHarness {
 struct Sample {
     private var values: [Double] = []
 
-    mutating func add(_ more: [Double]) { values += more }
+    mutating func add(_ more: [Double]) {
+        values += more
+    }
 
     var count: Int { values.count }
     var least: Double { values.min() ?? .nan }

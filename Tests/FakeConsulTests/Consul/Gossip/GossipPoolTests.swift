@@ -44,6 +44,7 @@ struct GossipPoolTests {
             pool.run(.seconds(60))
             return pool.seen
         }
+
         expectEqual(run(), run())
     }
 
@@ -64,6 +65,7 @@ struct GossipPoolTests {
             let pairs = [MemberPair(0, 3), MemberPair(0, 4), MemberPair(1, 3), MemberPair(1, 4)]
             pool.linksChanged(GossipPool.Silence(zones: Array(0..<5), pairs: Set(pairs)), at: now)
         }
+
         pool.run(.seconds(120))
         expect(pool.seen.isEmpty)
         expectEqual(pool.pool.reached(from: 0), [0, 1, 2, 3, 4])
@@ -77,6 +79,7 @@ struct GossipPoolTests {
         expectEqual(pool.status(3, by: 0), .alive)
         expectEqual(pool.status(3, by: 1), .failed)
         expectEqual(pool.status(0, by: 1), .failed)
+
         pool.fact { $0.resumed(0, at: $1) }
         pool.run(.seconds(1))
         expectEqual(pool.status(3, by: 0), .failed)
@@ -89,6 +92,7 @@ struct GossipPoolTests {
         pool.run(.seconds(1))
         pool.fact { $0.started(3, at: $1) }
         expectEqual(pool.pool.members(seenBy: 3), [3])
+
         pool.fact { $0.joined(3, to: 1, at: $1) }
         pool.run(.seconds(60))
         expect(pool.times(of: 3, .failed).isEmpty)
@@ -111,6 +115,7 @@ struct GossipPoolTests {
         pool.run(.seconds(20))
         pool.fact { $0.started(4, at: $1) }
         expectEqual(pool.status(4, by: 0), .none)
+
         pool.fact { $0.joined(4, to: 2, at: $1) }
         pool.run(.seconds(1))
         expect([0, 1, 2].allSatisfy { pool.status(4, by: $0) == .alive })
@@ -120,25 +125,44 @@ struct GossipPoolTests {
 
     @Test func twoPools_becomeOne_whenAMemberOfOneJoinsTheOther() {
         var pool = GossipHarness(2)
-        for member in [2, 3] { pool.fact { $0.started(member, at: $1) } }
+        for member in [2, 3] {
+            pool.fact { $0.started(member, at: $1) }
+        }
+
         pool.fact { $0.joined(3, to: 2, at: $1) }
         pool.run(.seconds(1))
         expectEqual(pool.pool.members(seenBy: 0), [0, 1])
         expectEqual(pool.pool.members(seenBy: 2), [2, 3])
+
         pool.fact { $0.joined(3, to: 0, at: $1) }
         pool.run(.seconds(1))
-        for member in 0..<4 { expectEqual(pool.pool.members(seenBy: member), [0, 1, 2, 3]) }
+
+        for member in 0..<4 {
+            expectEqual(pool.pool.members(seenBy: member), [0, 1, 2, 3])
+        }
     }
 
     @Test func restartedPool_reassembles() {
         var pool = GossipHarness(5)
-        for member in 0..<5 { pool.fact { $0.stopped(member, at: $1) } }
+        for member in 0..<5 {
+            pool.fact { $0.stopped(member, at: $1) }
+        }
+
         pool.run(.seconds(100))
         expect(pool.seen.isEmpty)
-        for member in 0..<5 { pool.fact { $0.started(member, at: $1) } }
-        for member in 1..<5 { pool.fact { $0.joined(member, to: 0, at: $1) } }
+
+        for member in 0..<5 {
+            pool.fact { $0.started(member, at: $1) }
+        }
+
+        for member in 1..<5 {
+            pool.fact { $0.joined(member, to: 0, at: $1) }
+        }
+
         pool.run(.seconds(2))
-        for member in 0..<5 { expectEqual(pool.pool.members(seenBy: member), [0, 1, 2, 3, 4]) }
+        for member in 0..<5 {
+            expectEqual(pool.pool.members(seenBy: member), [0, 1, 2, 3, 4])
+        }
     }
 
     @Test func leftMember_isForgottenAfterADay_failedOneAfterThree() {
@@ -149,9 +173,11 @@ struct GossipPoolTests {
         pool.fact { $0.stopped(2, at: $1) }
         pool.run(.seconds(86_380))
         expectEqual(pool.status(3, by: 0), .left)
+
         pool.run(.seconds(60))
         expectEqual(pool.status(3, by: 0), .none)
         expectEqual(pool.status(2, by: 0), .failed)
+
         pool.run(.seconds(2 * 86_400))
         expectEqual(pool.status(2, by: 0), .none)
         expectNil(pool.pool.nextDeadline)
@@ -164,6 +190,7 @@ struct GossipPoolTests {
         pool.fact { $0.stopped(3, at: $1) }
         pool.run(.seconds(50))
         expect(pool.times(of: 3, .failed).isEmpty)
+
         pool.fact { $0.started(3, at: $1) }
         pool.fact { $0.joined(3, to: 0, at: $1) }
         pool.run(.seconds(1))
@@ -197,6 +224,7 @@ struct GossipPoolTests {
         pool.run(.seconds(1))
         pool.fact { $0.forcedToLeave(3, by: 1, prune: false, at: $1) }
         expectEqual(pool.status(3, by: 0), .leaving)
+
         pool.run(.seconds(60))
         expectEqual(pool.status(3, by: 0), .left)
     }
@@ -208,6 +236,7 @@ struct GossipPoolTests {
         pool.fact { $0.forcedToLeave(0, by: 1, prune: false, at: $1) }
         pool.run(.seconds(2))
         expectEqual(pool.status(0, by: 2), .left)
+
         pool.split([])
         pool.run(.seconds(40))
         expect((1..<5).allSatisfy { pool.status(0, by: $0) == .alive })
@@ -221,6 +250,7 @@ struct GossipPoolTests {
         pool.run(.seconds(2))
         pool.fact { $0.stopped(4, at: $1) }
         expectEqual(pool.status(4, by: 0), .failed)
+
         pool.split([])
         pool.run(.seconds(40))
         expect((0..<4).allSatisfy { pool.status(4, by: $0) == .left })

@@ -11,7 +11,13 @@ struct GossipTimingsTests {
         expectEqual(intervals, [30, 30, 60, 60, 90, 300].map { Duration.seconds($0) })
     }
 
-    @Test(arguments: [(1, 0), (2, 0.693_147_180_6), (3, 1.098_612_288_7), (10, 2.302_585_093), (1000, 6.907_755_279)])
+    @Test(arguments: [
+        (1, 0),
+        (2, 0.693_147_180_6),
+        (3, 1.098_612_288_7),
+        (10, 2.302_585_093),
+        (1000, 6.907_755_279),
+    ])
     func logarithm_isThatOfMathematics(value: Double, logarithm: Double) {
         expectLessThan(abs(naturalLogarithm(value) - logarithm), 1e-9)
     }
@@ -30,12 +36,16 @@ struct GossipTimingsTests {
         expectLessThan(abs(seconds(.lan, probes: [0, 300], known: 6) - 11.381), 0.001)
     }
 
-    @Test func confirmation_countsWhenItComes() { expectEqual(seconds(.lan, probes: [0, 100, 5000], known: 6), 5) }
+    @Test func confirmation_countsWhenItComes() {
+        expectEqual(seconds(.lan, probes: [0, 100, 5000], known: 6), 5)
+    }
 
     @Test func smallPool_expectsNoConfirmation() {
         expectEqual(seconds(.lan, probes: [0], known: 3), 4)
         expectEqual(seconds(.wan, probes: [0, 100], known: 3), 30)
     }
 
-    @Test func largePool_suspectsLonger() { expectEqual(seconds(.lan, probes: [0, 1, 2], known: 100), 8) }
+    @Test func largePool_suspectsLonger() {
+        expectEqual(seconds(.lan, probes: [0, 1, 2], known: 100), 8)
+    }
 }

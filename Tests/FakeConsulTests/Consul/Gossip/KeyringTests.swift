@@ -37,12 +37,14 @@ struct KeyringTests {
         var response = KeyringResponse(datacenter: "dc1", memberCount: 3)
         var (ring, none): (Keyring?, Keyring?) = (Keyring(primary: first), nil)
         expect(!response.gather(.list, from: "a", &ring))
+
         response.summarize(answers: 1)
         expectEqual(response.keys.pairs.map(\.value), [1])
         expectEqual(response.error, "1/3 nodes reported success")
         expect(response.gather(.install(second), from: "a", &ring))
         expectEqual(ring?.keys, [first, second])
         expect(!response.gather(.install(second), from: "b", &none))
+
         response.summarize(answers: 3)
         expectEqual(response.problems.last, "b: No keyring to modify (encryption not enabled)")
         expectEqual(response.error, "1/3 nodes reported failure")
@@ -52,25 +54,37 @@ struct KeyringTests {
         let key = Base64.standard.encode(first)
         let client = #""encrypt":"\#(key)""#
         let harness = TestWorld(
-            try .deployed([("n0", client + #","server":true,"bootstrap_expect":1"#), ("n1", client), ("n2", client)]))
+            try .deployed([
+                ("n0", client + #","server":true,"bootstrap_expect":1"#),
+                ("n1", client),
+                ("n2", client),
+            ])
+        )
+
         harness.advance(by: .seconds(20))
         let list = harness.send("GET", "/v1/operator/keyring", at: "n1")
         expectEqual(list?.text.contains("\"\(key)\":3"), true)
         expectEqual(list?.text.contains("\"NumNodes\":3"), true)
         expectLessThan(list?.after ?? .zero, .seconds(1))
+
         let other = Base64.standard.encode(second)
         let installed = harness.send("POST", "/v1/operator/keyring", #"{"Key":"\#(other)"}"#, at: "n0")
         expectEqual(installed?.status, 200)
         expectEqual(harness["n2"].keyrings[.lan]?.keys, [first, second])
+
         // What was kept is there again after a restart.
         harness.cluster.crash(harness["n2"])
         harness.cluster.restart(harness["n2"])
         expectEqual(harness["n2"].keyrings[.lan]?.keys, [first, second])
+
         harness.advance(by: .seconds(5))
         harness.cluster.freeze(harness["n2"])
         let silent = harness.send("GET", "/v1/operator/keyring", at: "n0")
         expectEqual(silent?.status, 500)
         expectGreaterThan(silent?.after ?? .zero, .seconds(3))
-        expectEqual(silent?.text, "1 error occurred:\n\t* dc1 (LAN) error: 2/3 nodes reported success\n\n")
+        expectEqual(
+            silent?.text,
+            "1 error occurred:\n\t* dc1 (LAN) error: 2/3 nodes reported success\n\n"
+        )
     }
 }

@@ -6,7 +6,11 @@ import Testing
 @testable import FakeConsul
 
 struct MetricsFilterTests {
-    private func filter(_ allowed: [String], _ blocked: [String], standard: Bool = true) -> MetricsFilter {
+    private func filter(
+        _ allowed: [String],
+        _ blocked: [String],
+        standard: Bool = true
+    ) -> MetricsFilter {
         var telemetry = AgentConfiguration.Telemetry()
         telemetry.allowedPrefixes = allowed
         telemetry.blockedPrefixes = blocked
@@ -28,6 +32,7 @@ struct MetricsFilterTests {
         let filter = filter(["consul.kvs"], [], standard: false)
         expect(filter.allows("kvs.apply"))
         expect(!filter.allows("raft.apply"))
+
         // A rule may be shorter than the service's own prefix, and need not begin with it.
         expect(!self.filter([], ["con"]).allows("raft.apply"))
         expect(self.filter([], ["other.raft"]).allows("raft"))
@@ -37,8 +42,10 @@ struct MetricsFilterTests {
     @Test func release_decidesWhichMetricsExist() throws {
         var configuration = try AgentConfiguration.development("")
         for (version, known) in [
-            ("1.16", ["consul.state.nodes", "raft.apply", "state.nodes"]), ("1.22", ["raft.apply", "state.nodes"]),
-            ("2.0.3", ["state.nodes"]), ("2.1", ["raft.apply", "state.nodes"]),
+            ("1.16", ["consul.state.nodes", "raft.apply", "state.nodes"]),
+            ("1.22", ["raft.apply", "state.nodes"]),
+            ("2.0.3", ["state.nodes"]),
+            ("2.1", ["raft.apply", "state.nodes"]),
         ] {
             configuration.simulation.release = try require(ConsulRelease(version))
             let filter = MetricsFilter(missing: configuration.missingMetrics)
@@ -60,13 +67,15 @@ struct MetricsFilterTests {
 
     @Test func configuration_leavesMetricsOut() throws {
         let world = try TestWorld(
-            json: #"{"telemetry":{"prefix_filter":["-consul.api","-consul.members"],"disable_hostname":true}}"#)
+            json: #"{"telemetry":{"prefix_filter":["-consul.api","-consul.members"],"disable_hostname":true}}"#
+        )
         _ = world.send("GET", "/v1/kv/a")
         let text = String(decoding: world.send("GET", "/v1/agent/metrics").body, as: UTF8.self)
         expect(!text.contains("consul.api.http"))
         expect(!text.contains("\"consul.members."))
         expect(text, contains: "consul.rpc.query")
         expect(text, contains: "consul.session_ttl.active")
+
         let agent = world.world.cluster.agents[0]
         var configuration = agent.configuration
         configuration.telemetry.blockedPrefixes = ["consul.rpc"]

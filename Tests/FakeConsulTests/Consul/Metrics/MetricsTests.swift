@@ -17,6 +17,7 @@ struct MetricsTests {
         var metrics = fresh
         metrics.count(.clientRPC, at: start + .seconds(1))
         expectEqual(sum(metrics, at: start + .seconds(2)), 1)
+
         metrics.count(.clientRPC, by: 2, at: start + .seconds(11))
         expectEqual(sum(metrics, at: start + .seconds(12)), 1)
         expectEqual(sum(metrics, at: start + .seconds(20)), 2)
@@ -25,7 +26,10 @@ struct MetricsTests {
 
     @Test func aggregate_hasGoMetricsNumbers() {
         var aggregate = MetricsAggregate()
-        for value in [1.0, 2, 3, 4] { aggregate.add(value) }
+        for value in [1.0, 2, 3, 4] {
+            aggregate.add(value)
+        }
+
         expectEqual(aggregate.mean, 2.5)
         expectLessThan(abs(aggregate.standardDeviation - 1.2909944487358056), 1e-12)
         expectEqual(aggregate.least, 1)
@@ -37,25 +41,37 @@ struct MetricsTests {
         aggregate.add(1)
         let leader = Gauge.ofConsul.first { $0.metric.name == "server.isLeader" }?.metric ?? Metric.events[0]
         let summary = MetricsSummary(
-            start: start, gauges: [(MetricsKey(leader), 1)],
-            series: [(MetricsKey(.healthQuery, ["service", "web"]), aggregate)])
+            start: start,
+            gauges: [(MetricsKey(leader), 1)],
+            series: [(MetricsKey(.healthQuery, ["service", "web"]), aggregate)]
+        )
+
         var json = JSONWriter()
         summary.write(to: &json)
         expectEqual(
             String(decoding: json.bytes, as: UTF8.self),
             #"{"Timestamp":"2026-11-24 10:00:00 +0000 UTC","Gauges":[{"Name":"consul.server.isLeader","#
                 + #""Value":1,"Labels":{}}],"Points":[],"Counters":[{"Name":"consul.health.service.query","Count":1,"#
-                + #""Rate":0.1,"Sum":1,"Min":1,"Max":1,"Mean":1,"Stddev":0,"Labels":{"service":"web"}}],"Samples":[]}"#)
+                + #""Rate":0.1,"Sum":1,"Min":1,"Max":1,"Mean":1,"Stddev":0,"Labels":{"service":"web"}}],"Samples":[]}"#
+        )
     }
 
     @Test func summary_isAlsoPrintedAsGoMetricsDoes() {
-        var (one, two) = (MetricsAggregate(), MetricsAggregate())
-        for value in [1.0, 2] { two.add(value) }
+        var one = MetricsAggregate()
+        var two = MetricsAggregate()
+        for value in [1.0, 2] {
+            two.add(value)
+        }
+
         one.add(1)
-        (one.updated, two.updated) = (start + .seconds(1), start + .milliseconds(1500))
+        one.updated = start + .seconds(1)
+        two.updated = start + .milliseconds(1500)
         let summary = MetricsSummary(
-            start: start, hostname: "vm", gauges: [(MetricsKey(.raftLastContact), 1.5)],
-            series: [(MetricsKey(.healthQuery, ["service", "a b"]), one), (MetricsKey(.kvsApply), two)])
+            start: start,
+            hostname: "vm",
+            gauges: [(MetricsKey(.raftLastContact), 1.5)],
+            series: [(MetricsKey(.healthQuery, ["service", "a b"]), one), (MetricsKey(.kvsApply), two)]
+        )
         expectEqual(
             summary.lines(since: start),
             [
@@ -64,7 +80,8 @@ struct MetricsTests {
                 "[2026-11-24 10:00:00 +0000 UTC][G] 'consul.vm.raft.leader.lastContact': 1.500",
                 "[2026-11-24 10:00:00 +0000 UTC][S] 'consul.kvs.apply': Count: 2 Min: 1.000 Mean: 1.500 Max: 2.000 "
                     + "Stddev: 0.707 Sum: 3.000 LastUpdated: 2026-11-24 10:00:01.5 +0000 UTC m=+1.500000000",
-            ])
+            ]
+        )
     }
 
     @Test func seriesWithLabels_areBounded() {
@@ -78,9 +95,12 @@ struct MetricsTests {
     @Test func durations_areTheVirtualTimeAndSomeWork_theSameForEachSeed() {
         func values(seed: UInt64) -> [Double] {
             var metrics = Metrics(startingAt: start, random: SeededRandom(seed: seed))
-            for _ in 0..<50 { metrics.measure(.kvsApply, since: start - .milliseconds(100), at: start) }
+            for _ in 0..<50 {
+                metrics.measure(.kvsApply, since: start - .milliseconds(100), at: start)
+            }
             return metrics.all[0].samples(at: start)
         }
+
         let first = values(seed: 1)
         expectEqual(first, values(seed: 1))
         expectNotEqual(first, values(seed: 2))
@@ -93,10 +113,14 @@ struct MetricsTableTests {
     @Test func everyEvent_isInTheFile_andTheOtherWayRound() throws {
         let file = try require(JSONValue.reading(try require(BuiltInFile.named("metrics.json")).content))
         expectEqual(file.members.map(\.name), Metric.Event.allCases.map { "\($0)" })
-        let fields = ["counter", "summary", "help", "work", "labels", "of", "from", "words", "later_words", "old_name"]
+
+        let fields = [
+            "counter", "summary", "help", "work", "labels", "of", "from", "words", "later_words", "old_name",
+        ]
         for (name, entry) in file.members {
             expect(Set(entry.members.map(\.name)).isSubset(of: fields), "\(name)")
-            let (scope, beginning) = (entry.text("of"), entry.text("from"))
+            let scope = entry.text("of")
+            let beginning = entry.text("from")
             expect(scope.isEmpty || Metric.Scope(rawValue: scope) != nil, "\(name)")
             expect(beginning.isEmpty || Metric.Beginning(rawValue: beginning) != nil, "\(name)")
         }
@@ -108,7 +132,12 @@ struct MetricsTableTests {
 
     @Test func names_areUnique_andLabelsSorted() {
         let names = Metric.all.flatMap { $0.prometheusNames() }
-        expectEqual(Set(names).count, names.count, "\(Dictionary(grouping: names) { $0 }.filter { $1.count > 1 }.keys)")
+        expectEqual(
+            Set(names).count,
+            names.count,
+            "\(Dictionary(grouping: names) { $0 }.filter { $1.count > 1 }.keys)"
+        )
+
         for metric in Metric.all {
             let labels = Array(metric.labels.dropLast(metric.labels.last == "reason" ? 1 : 0))
             expectEqual(labels, labels.sorted(), "\(metric.name)")
@@ -147,7 +176,10 @@ struct MetricsPrometheusTests {
     }
 
     @Test func labels_areEscaped() {
-        expect(text(MetricsKey(.healthQuery, ["service", "a\"\\\n"]), 1), contains: #"{service="a\"\\\n"} 1"#)
+        expect(
+            text(MetricsKey(.healthQuery, ["service", "a\"\\\n"]), 1),
+            contains: #"{service="a\"\\\n"} 1"#
+        )
     }
 
     /// The name is the machine's, not the node's.
@@ -159,6 +191,7 @@ struct MetricsPrometheusTests {
         expectEqual(scrape["consul_server_isLeader"], 0)
         expectEqual(scrape["consul_node1_autopilot_healthy"], 1)
         expectEqual(scrape["consul_autopilot_healthy"], 0)
+
         // Raft says how many peers it has only when that changes.
         expectEqual(scrape["consul_node1_raft_peers"], 1)
         world.advance(by: .seconds(60))

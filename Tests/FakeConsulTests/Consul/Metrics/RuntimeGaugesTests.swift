@@ -12,13 +12,15 @@ struct RuntimeGaugesTests {
     }
 
     @Test(
-        arguments: [\.allocatedBytes, \.heapObjects, \.mallocs, \.frees, \.systemBytes, \.goroutines, \.collections]
-            as [KeyPath<RuntimeGauges, Int> & Sendable]) func gauge_followsStateRequestsAndTime(
-            _ gauge: KeyPath<RuntimeGauges, Int> & Sendable
-        )
-    {
+        arguments: [
+            \.allocatedBytes, \.heapObjects, \.mallocs, \.frees, \.systemBytes, \.goroutines, \.collections,
+        ] as [KeyPath<RuntimeGauges, Int> & Sendable]
+    )
+    func gauge_followsStateRequestsAndTime(_ gauge: KeyPath<RuntimeGauges, Int> & Sendable) {
         expectLessThan(
-            Self.gauges(0, 0, .zero)[keyPath: gauge], Self.gauges(100_000, 50, .seconds(1200))[keyPath: gauge])
+            Self.gauges(0, 0, .zero)[keyPath: gauge],
+            Self.gauges(100_000, 50, .seconds(1200))[keyPath: gauge]
+        )
     }
 
     @Test func collections_comeEveryTwoMinutes() {

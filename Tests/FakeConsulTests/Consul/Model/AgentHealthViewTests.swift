@@ -14,9 +14,16 @@ struct AgentHealthViewTests {
 
     @Test(
         arguments: [
-            ([], "passing"), ([("a", "passing")], "passing"), ([("a", "passing"), ("b", "warning")], "warning"),
-            ([("a", "critical"), ("b", "warning")], "critical"), ([("_node_maintenance", "critical")], "maintenance"),
-            ([("_service_maintenance:w", "critical"), ("b", "critical")], "maintenance"), ([("a", "odd")], ""),
-        ] as [([(String, String)], String)]) func worstCheck_decides(checks: [(String, String)], status: String)
-    { expectEqual(AgentHealthView.aggregated(checks.map { Self.check($0.0, $0.1) }).name, status) }
+            ([], "passing"),
+            ([("a", "passing")], "passing"),
+            ([("a", "passing"), ("b", "warning")], "warning"),
+            ([("a", "critical"), ("b", "warning")], "critical"),
+            ([("_node_maintenance", "critical")], "maintenance"),
+            ([("_service_maintenance:w", "critical"), ("b", "critical")], "maintenance"),
+            ([("a", "odd")], ""),
+        ] as [([(String, String)], String)]
+    )
+    func worstCheck_decides(checks: [(String, String)], status: String) {
+        expectEqual(AgentHealthView.aggregated(checks.map { Self.check($0.0, $0.1) }).name, status)
+    }
 }

@@ -9,11 +9,14 @@ struct AgentServiceViewTests {
     @Test func hash_changesWithTheServiceAndTheRelease() {
         var service = NodeService(id: "web", name: "web")
         service.port = 1
+
         func hash(_ datacenter: String = "dc1", _ release: ConsulRelease = .standard) -> String {
             AgentServiceView(service: service, datacenter: datacenter).hashed(release).contentHash
         }
+
         let first = hash()
         expectEqual(first, hash("dc2"))
+
         // Its struct has a field more.
         expectNotEqual(first, hash("dc1", .v1_16))
         service.port = 2
@@ -39,11 +42,15 @@ struct AgentServiceViewTests {
             "Expose":{"Checks":true,"Paths":[{"ListenerPort":21500,"Path":"/m","LocalPathPort":80,
             "Protocol":"http"}]},"AccessLogs":{"Enabled":true,"Type":"file","Path":"/x"}}}
             """#
+
         let world = try TestWorld(json: #"{"simulation":{"consul_version":"1.16"}}"#)
         let hashes = [
-            ("foo", typical, "3e352f348d44f7eb"), ("n", native, "f76ee53c563f438c"), ("g", gateway, "e766267c3d71cca4"),
+            ("foo", typical, "3e352f348d44f7eb"),
+            ("n", native, "f76ee53c563f438c"),
+            ("g", gateway, "e766267c3d71cca4"),
             ("web-proxy", proxy, "6bba480e08bcc652"),
         ]
+
         for (id, definition, hash) in hashes {
             let registered = world.text("PUT", "/v1/agent/service/register", definition)
             expectEqual(registered.status, 200, "\(registered.text)")
@@ -63,7 +70,8 @@ struct AgentServiceViewTests {
             text,
             #"{"Kind":"connect-proxy","ID":"p","Service":"p","Tags":[],"Meta":{},"Port":0,"Address":"","#
                 + #""Weights":{"Passing":1,"Warning":1},"EnableTagOverride":false,"#
-                + #""Proxy":{"DestinationServiceName":"web","MeshGateway":{},"Expose":{}},"Datacenter":"dc1"}"#)
+                + #""Proxy":{"DestinationServiceName":"web","MeshGateway":{},"Expose":{}},"Datacenter":"dc1"}"#
+        )
     }
 
     @Test func filters_reachIntoTheService() throws {
@@ -71,9 +79,15 @@ struct AgentServiceViewTests {
         service.meta = ["k": "v"]
         service.tags = ["blue"]
         let view = AgentServiceView(service: service, datacenter: "dc1")
-        for expression in [#"Meta.k == v"#, #"blue in Tags"#, #"Service == web and Weights.Passing == 1"#] {
+
+        for expression in [
+            #"Meta.k == v"#,
+            #"blue in Tags"#,
+            #"Service == web and Weights.Passing == 1"#,
+        ] {
             try expect(CompiledFilter(expression, for: AgentServiceView.filterSchema).matches(view))
         }
+
         try expect(!CompiledFilter("Port == 1", for: AgentServiceView.filterSchema).matches(view))
     }
 }

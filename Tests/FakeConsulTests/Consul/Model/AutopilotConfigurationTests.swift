@@ -32,7 +32,8 @@ struct AutopilotConfigurationTests {
             #"{"MaxTrailingLogs": -1}"#,
             "json: cannot unmarshal number -1 into Go struct field AutopilotConfiguration.MaxTrailingLogs of type uint64"
         ),
-    ]) func otherInput_isRefusedInGosWords(text: String, message: String) {
+    ])
+    func otherInput_isRefusedInGosWords(text: String, message: String) {
         #expect(throws: JSONError(message)) { try read(text) }
     }
 
@@ -45,6 +46,7 @@ struct AutopilotConfigurationTests {
             {"CleanupDeadServers":true,"LastContactThreshold":"200ms","MaxTrailingLogs":250,"MinQuorum":0,\
             "ServerStabilizationTime":"10s","RedundancyZoneTag":"","DisableUpgradeMigration":false,\
             "UpgradeVersionTag":"","CreateIndex":0,"ModifyIndex":0}
-            """)
+            """
+        )
     }
 }

@@ -6,7 +6,13 @@ import Testing
 @testable import FakeConsul
 
 struct CatalogViewsTests {
-    private let node = Node(id: "i", name: "N1", address: "10.0.0.1", datacenter: "dc1", meta: ["os": "linux"])
+    private let node = Node(
+        id: "i",
+        name: "N1",
+        address: "10.0.0.1",
+        datacenter: "dc1",
+        meta: ["os": "linux"]
+    )
 
     private var service: NodeService {
         var service = NodeService(id: "w1", name: "web", tags: ["v1"])
@@ -27,14 +33,23 @@ struct CatalogViewsTests {
                 + #"{"os":"linux"},"ServiceKind":"","ServiceID":"w","ServiceName":"web","ServiceTags":[],"#
                 + #""ServiceAddress":"","ServiceWeights":{"Passing":1,"Warning":1},"ServiceMeta":{},"ServicePort":0,"#
                 + #""ServicePorts":null,"ServiceSocketPath":"","ServiceEnableTagOverride":false,"ServiceProxy":{"Mode":"","MeshGateway":{},"#
-                + #""Expose":{}},"ServiceConnect":{},"ServiceLocality":null,"CreateIndex":0,"ModifyIndex":0}"#)
+                + #""Expose":{}},"ServiceConnect":{},"ServiceLocality":null,"CreateIndex":0,"ModifyIndex":0}"#
+        )
     }
 
     @Test(arguments: [
-        "ServicePort == 80", "ServiceTags contains v1", "NodeMeta.os == linux", "ServiceTaggedAddresses.wan.Port == 81",
-        "ServiceProxy.Mode is empty or ServiceProxy.Mode == \"\"", "ServiceConnect.Native == false", "Node == n1",
-        "ServiceWeights.Passing == 1", "PeerName == \"\"", "ServiceKind == \"\"",
-    ]) func serviceNode_isFiltered(_ filter: String) throws {
+        "ServicePort == 80",
+        "ServiceTags contains v1",
+        "NodeMeta.os == linux",
+        "ServiceTaggedAddresses.wan.Port == 81",
+        "ServiceProxy.Mode is empty or ServiceProxy.Mode == \"\"",
+        "ServiceConnect.Native == false",
+        "Node == n1",
+        "ServiceWeights.Passing == 1",
+        "PeerName == \"\"",
+        "ServiceKind == \"\"",
+    ])
+    func serviceNode_isFiltered(_ filter: String) throws {
         let view = ServiceNode(nodeName: "n1", node: node, service: service)
         if filter.contains(" is empty or ") {
             #expect(throws: FormatError.self) { try holds(filter, for: view) }
@@ -45,8 +60,10 @@ struct CatalogViewsTests {
 
     @Test func checkServiceNode_isFilteredByAllItsParts() throws {
         let checks = [
-            HealthCheck(node: "N1", id: "a", status: .passing), HealthCheck(node: "N1", id: "b", status: .critical),
+            HealthCheck(node: "N1", id: "a", status: .passing),
+            HealthCheck(node: "N1", id: "b", status: .critical),
         ]
+
         let view = CheckServiceNode(node: node, service: service, checks: checks)
         try expect(holds("Checks.Status == critical and Node.Node == N1", for: view))
         try expect(holds("Service.TaggedAddresses.wan.Address == \"1.2.3.4\"", for: view))

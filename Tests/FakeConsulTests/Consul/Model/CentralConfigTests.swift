@@ -9,31 +9,44 @@ import Testing
 struct CentralConfigTests {
     let world: TestWorld
 
-    init() throws { world = try TestWorld() }
+    init() throws {
+        world = try TestWorld()
+    }
 
     private func registerSidecar(_ proxy: String = "{}") {
         world.write(
             "/v1/agent/service/register",
-            #"{"Name":"web","Port":80,"Connect":{"SidecarService":{"Port":20000,"Proxy":\#(proxy)}}}"#)
+            #"{"Name":"web","Port":80,"Connect":{"SidecarService":{"Port":20000,"Proxy":\#(proxy)}}}"#
+        )
     }
 
-    private func proxy() throws -> JSONValue { try world.json("/v1/agent/service/web-sidecar-proxy")["Proxy"] ?? .null }
+    private func proxy() throws -> JSONValue {
+        try world.json("/v1/agent/service/web-sidecar-proxy")["Proxy"] ?? .null
+    }
 
     @Test func sidecars_areRegisteredWithWhatTheEntriesSay_andFollowThem() throws {
         world.write(
-            "/v1/config", #"{"Kind":"proxy-defaults","Name":"global","Config":{"a":1},"MeshGateway":{"Mode":"local"}}"#)
+            "/v1/config",
+            #"{"Kind":"proxy-defaults","Name":"global","Config":{"a":1},"MeshGateway":{"Mode":"local"}}"#
+        )
+
         registerSidecar()
         try expectEqual(proxy()["Config"]?["a"]?.shown, "1")
         try expectEqual(proxy()["MeshGateway"]?["Mode"]?.shown, "local")
+
         world.write("/v1/config", #"{"Kind":"service-defaults","Name":"web","Protocol":"http"}"#)
         world.advance(by: .seconds(2))
         try expectEqual(proxy()["Config"]?["protocol"]?.shown, "http")
+
         let listed = try world.json("/v1/catalog/service/web-sidecar-proxy").elements.first
         expectEqual(listed?["ServiceProxy"]?["Config"]?["protocol"]?.shown, "http")
     }
 
     @Test func registrations_winOverEntries() throws {
-        world.write("/v1/config", #"{"Kind":"proxy-defaults","Name":"global","Config":{"a":1,"b":{"c":2}}}"#)
+        world.write(
+            "/v1/config",
+            #"{"Kind":"proxy-defaults","Name":"global","Config":{"a":1,"b":{"c":2}}}"#
+        )
         registerSidecar(#"{"Config":{"a":7,"b":{"d":3}}}"#)
         try expectEqual(proxy()["Config"], JSONValue.reading(Array(#"{"a":7,"b":{"c":2,"d":3}}"#.utf8)))
     }
@@ -44,9 +57,13 @@ struct CentralConfigTests {
             "/v1/config",
             #"{"Kind":"service-defaults","Name":"web","UpstreamConfig":{"Defaults":{"ConnectTimeoutMs":9},"Overrides":[{"Name":"db","MeshGateway":{"Mode":"remote"}}]}}"#
         )
+
         registerSidecar(#"{"Upstreams":[{"DestinationName":"db","LocalBindPort":1}]}"#)
         let upstream = try proxy()["Upstreams"]?.elements.first
-        expectEqual(upstream?["Config"], JSONValue.reading(Array(#"{"connect_timeout_ms":9,"protocol":"http"}"#.utf8)))
+        expectEqual(
+            upstream?["Config"],
+            JSONValue.reading(Array(#"{"connect_timeout_ms":9,"protocol":"http"}"#.utf8))
+        )
         expectEqual(upstream?["MeshGateway"]?["Mode"]?.shown, "remote")
     }
 
@@ -55,6 +72,7 @@ struct CentralConfigTests {
             "/v1/config",
             #"{"Kind":"service-defaults","Name":"web","Mode":"transparent","UpstreamConfig":{"Overrides":[{"Name":"db","Protocol":"grpc"}]}}"#
         )
+
         registerSidecar()
         let upstream = try proxy()["Upstreams"]?.elements.first
         expectEqual(upstream?["DestinationName"]?.shown, "db")
@@ -69,8 +87,12 @@ struct CentralConfigTests {
         let entry = try world.json("/v1/config/service-defaults/web")
         expectEqual(entry["MaxRequestHeadersKB"]?.shown, "0")
         expectEqual(entry["UpstreamConfig"]?["Defaults"]?["Limits"]?["MaxConnections"]?.shown, "0")
+
         world.write(
-            "/v1/agent/service/register", #"{"Name":"web","Port":80,"Connect":{"SidecarService":{"Port":20000}}}"#)
+            "/v1/agent/service/register",
+            #"{"Name":"web","Port":80,"Connect":{"SidecarService":{"Port":20000}}}"#
+        )
+
         let proxy = try world.json("/v1/agent/service/web-sidecar-proxy")["Proxy"]
         expectEqual(proxy?["Config"]?["max_request_headers_kb"]?.shown, "0")
     }

@@ -21,14 +21,16 @@ struct CheckTypeTests {
             #"{"TTL":"1s","FailuresBeforeWarning":2}"#,
             "FailuresBeforeWarning can't be higher than FailuresBeforeCritical"
         ),
-    ]) func contradictions_areRefusedInConsulsWords(json: String, refusal: String) throws {
+    ])
+    func contradictions_areRefusedInConsulsWords(json: String, refusal: String) throws {
         try expectEqual(Self.decode(json).refusal, refusal)
     }
 
     @Test func names_areReadInEveryCaseAndSpelling() throws {
         let type = try Self.decode(
             #"{"args":["a","b"],"interval":1000000000,"tls_skip_verify":true,"#
-                + #""deregister_critical_service_after":"90m"}"#)
+                + #""deregister_critical_service_after":"90m"}"#
+        )
         expectEqual(type.scriptArguments, ["a", "b"])
         expectEqual(type.interval, .seconds(1))
         expect(type.tlsSkipsVerify)
@@ -45,26 +47,33 @@ struct CheckTypeTests {
 
     @Test func unknownFields_areRefused() {
         #expect(throws: JSONError("json: unknown field \"Nope\"")) { try Self.decode(#"{"Nope":1}"#) }
-        #expect(throws: JSONError("time: invalid duration \"abc\"")) { try Self.decode(#"{"TTL":"abc"}"#) }
+        #expect(throws: JSONError("time: invalid duration \"abc\"")) {
+            try Self.decode(#"{"TTL":"abc"}"#)
+        }
     }
 
     @Test func everyField_survivesTheDataDirectory() throws {
         let type = try Self.decode(
             #"{"CheckID":"c","Name":"n","HTTP":"http://x","Header":{"A":["1","2"]},"Method":"POST","Body":"b","#
                 + #""Interval":"5s","Timeout":"2s","SuccessBeforePassing":3,"FailuresBeforeWarning":1,"#
-                + #""FailuresBeforeCritical":2,"TLSServerName":"s","OutputMaxSize":9}"#)
+                + #""FailuresBeforeCritical":2,"TLSServerName":"s","OutputMaxSize":9}"#
+        )
+
         var json = JSONWriter()
         type.write(to: &json)
         try expectEqual(Self.decode(String(decoding: json.bytes, as: UTF8.self)), type)
     }
 
     @Test(arguments: [
-        (#"{"GRPC":"a","HTTP":"b","Interval":"1s"}"#, "grpc"), (#"{"TTL":"1s"}"#, "ttl"),
-        (#"{"AliasService":"a"}"#, "alias"), (#"{"UDP":"a","Interval":"1s"}"#, "udp"),
+        (#"{"GRPC":"a","HTTP":"b","Interval":"1s"}"#, "grpc"),
+        (#"{"TTL":"1s"}"#, "ttl"),
+        (#"{"AliasService":"a"}"#, "alias"),
+        (#"{"UDP":"a","Interval":"1s"}"#, "udp"),
         (#"{"OSService":"a","Interval":"1s"}"#, "os_service"),
         (#"{"Args":["x"],"DockerContainerID":"d","Interval":"1s"}"#, "docker"),
         (#"{"H2PING":"a","Interval":"1s"}"#, "h2ping"),
-    ]) func type_isConsulsWord(json: String, name: String) throws {
+    ])
+    func type_isConsulsWord(json: String, name: String) throws {
         try expectEqual(Self.decode(json).probe.type, name)
     }
 }

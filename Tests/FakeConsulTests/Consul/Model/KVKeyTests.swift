@@ -22,7 +22,8 @@ struct KVKeyTests {
         expectEqual(Set([composed, decomposed, KVKey("caf\u{e9}")]).count, 2)
     }
 
-    @Test(arguments: 0...20) func commonPrefix_isFoundAtEveryLength(length: Int) {
+    @Test(arguments: 0...20)
+    func commonPrefix_isFoundAtEveryLength(length: Int) {
         let shared = [UInt8](repeating: 7, count: length)
         let a = KVKey(shared + [1])
         let b = KVKey(shared + [2, 7, 7, 7, 7, 7, 7, 7, 7, 7])
@@ -33,10 +34,14 @@ struct KVKeyTests {
         expectLessThan(a, b)
     }
 
-    @Test func text_replacesBrokenUTF8() { expectEqual(KVKey([0x61, 0xff, 0x62]).text, "a\u{fffd}b") }
+    @Test func text_replacesBrokenUTF8() {
+        expectEqual(KVKey([0x61, 0xff, 0x62]).text, "a\u{fffd}b")
+    }
 }
 
 extension Array {
     /// The same elements in another order.
-    fileprivate func shuffledBySteps() -> [Element] { indices.map { self[($0 * 3 + 1) % count] } }
+    fileprivate func shuffledBySteps() -> [Element] {
+        indices.map { self[($0 * 3 + 1) % count] }
+    }
 }

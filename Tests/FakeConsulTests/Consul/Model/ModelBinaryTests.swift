@@ -11,9 +11,11 @@ struct ModelBinaryTests {
         expect(node.isSame(as: Samples.node))
         expectEqual(node.locality, Samples.node.locality)
         expectEqual(node.indexes, Samples.node.indexes)
+
         let service = try Samples.again(Samples.service).value
         expect(service.isSame(as: Samples.service))
         expectEqual(service.indexes, Samples.service.indexes)
+
         let check = try Samples.again(Samples.check).value
         expect(check.isSame(as: Samples.check))
         expectEqual(check.indexes, Samples.check.indexes)
@@ -28,6 +30,7 @@ struct ModelBinaryTests {
     @Test func absentAndEmpty_areNotTheSame() throws {
         var service = NodeService(id: "a", name: "a")
         try expectNil(Samples.again(service).value.tags)
+
         service.tags = []
         service.meta = [:]
         let copy = try Samples.again(service).value

@@ -13,7 +13,10 @@ extension JSONWritable {
 
 extension JSONStruct {
     /// Reads a struct out of a text, unknown members refused.
-    func read<Value>(_ text: String, _ fields: (inout JSONObjectReader) -> Value) throws(JSONError) -> Value {
+    func read<Value>(
+        _ text: String,
+        _ fields: (inout JSONObjectReader) -> Value
+    ) throws(JSONError) -> Value {
         try JSONObjectReader.read(Array(text.utf8), self, fields)
     }
 }

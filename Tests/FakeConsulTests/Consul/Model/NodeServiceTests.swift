@@ -6,7 +6,9 @@ import Testing
 @testable import FakeConsul
 
 struct NodeServiceTests {
-    private func read(_ text: String) throws -> NodeService { try NodeService.shape.read(text) { NodeService(&$0) } }
+    private func read(_ text: String) throws -> NodeService {
+        try NodeService.shape.read(text) { NodeService(&$0) }
+    }
 
     @Test func json_leavesOutWhatConsulLeavesOut() {
         let service = NodeService(id: "web1", name: "web")
@@ -14,7 +16,9 @@ struct NodeServiceTests {
             service.jsonText,
             #"{"ID":"web1","Service":"web","Tags":[],"Address":"","Meta":null,"Weights":null,"#
                 + #""EnableTagOverride":false,"Proxy":{"Mode":"","MeshGateway":{},"Expose":{}},"Connect":{},"#
-                + #""PeerName":"","CreateIndex":0,"ModifyIndex":0}"#)
+                + #""PeerName":"","CreateIndex":0,"ModifyIndex":0}"#
+        )
+
         var json = JSONWriter()
         service.writeAsStored(to: &json)
         expect(String(decoding: json.bytes, as: UTF8.self), contains: #""Tags":null"#)
@@ -37,14 +41,16 @@ struct NodeServiceTests {
                 + #"{"wan":{"Address":"1.2.3.4","Port":5}},"Meta":{"k":"v"},"Port":80,"SocketPath":"/s","Weights":"#
                 + #"{"Passing":2,"Warning":3},"EnableTagOverride":false,"Locality":{"Region":"r"},"Proxy":"#
                 + #"{"Mode":"","MeshGateway":{},"Expose":{}},"Connect":{"Native":true},"PeerName":"","#
-                + #""CreateIndex":7,"ModifyIndex":9}"#)
+                + #""CreateIndex":7,"ModifyIndex":9}"#
+        )
     }
 
     @Test func reading_takesSnakeCaseWhereConsulDoes() throws {
         let service = try read(
             #"{"id":"p","SERVICE":"web-proxy","Kind":"connect-proxy","Proxy":{"destination_service_name":"web","#
                 + #""mesh_gateway":{"Mode":"local"},"transparent_proxy":{"DialedDirectly":true},"#
-                + #""Upstreams":[{"destination_name":"db","local_bind_port":9191,"Config":{"b":1,"a":2,"b":3}}]}}"#)
+                + #""Upstreams":[{"destination_name":"db","local_bind_port":9191,"Config":{"b":1,"a":2,"b":3}}]}}"#
+        )
         expectEqual(service.id, "p")
         expectEqual(service.name, "web-proxy")
         expectEqual(service.kind, .connectProxy)
@@ -56,7 +62,8 @@ struct NodeServiceTests {
             service.proxy.jsonText,
             #"{"TransparentProxy":{"DialedDirectly":true},"DestinationServiceName":"web","Mode":"","Upstreams":"#
                 + #"[{"DestinationType":"","DestinationName":"db","Datacenter":"","LocalBindPort":9191,"Config":"#
-                + #"{"a":2,"b":3},"MeshGateway":{}}],"MeshGateway":{"Mode":"local"},"Expose":{}}"#)
+                + #"{"a":2,"b":3},"MeshGateway":{}}],"MeshGateway":{"Mode":"local"},"Expose":{}}"#
+        )
     }
 
     @Test func reading_refusesUnknownMembers_whereConsulDoes() {
@@ -71,8 +78,10 @@ struct NodeServiceTests {
         other.tags = []
         other.indexes.modify = 9
         expect(!service.isSame(as: other))
+
         other.tags = nil
         expect(service.isSame(as: other))
+
         other.socketPath = "/s"
         expect(!service.isSame(as: other))
         expect(service.hasSameCatalogFields(as: other))

@@ -18,7 +18,8 @@ struct NodeServiceValidationTests {
         (
             #"{"Service":"p","Kind":"connect-proxy","Proxy":{"DestinationServiceName":"web"}}"#,
             "Port or SocketPath must be set for a connect-proxy"
-        ), (#"{"Service":"p","Kind":"mesh-gateway"}"#, "Port must be non-zero for a mesh-gateway"),
+        ),
+        (#"{"Service":"p","Kind":"mesh-gateway"}"#, "Port must be non-zero for a mesh-gateway"),
         (
             #"{"Service":"p","Kind":"ingress-gateway","Proxy":{"DestinationServiceName":"web"}}"#,
             "The Proxy.DestinationServiceName configuration is invalid for a ingress-gateway"
@@ -32,7 +33,10 @@ struct NodeServiceValidationTests {
             #"{"Service":"p","Connect":{"sidecar_service":{"Connect":{"SidecarService":{}}}}}"#,
             "A SidecarService cannot have a nested SidecarService"
         ),
-    ]) func service_isRefused(_ text: String, _ refusal: String) throws { try expectEqual(refusals(text), [refusal]) }
+    ])
+    func service_isRefused(_ text: String, _ refusal: String) throws {
+        try expectEqual(refusals(text), [refusal])
+    }
 
     @Test(arguments: [
         (#"[{"DestinationName":"a"}]"#, "upstream local bind port or local socket path must be defined and nonzero"),
@@ -50,7 +54,8 @@ struct NodeServiceValidationTests {
             #"[{"DestinationName":"a","LocalBindPort":1},{"DestinationName":"b","LocalBindPort":1}]"#,
             "upstreams cannot contain duplicates by local bind address and port or unix path; \"127.0.0.1:1\" is specified twice"
         ),
-    ]) func upstream_isRefused(_ upstreams: String, _ refusal: String) throws {
+    ])
+    func upstream_isRefused(_ upstreams: String, _ refusal: String) throws {
         let text =
             #"{"Kind":"connect-proxy","Port":1,"Proxy":{"DestinationServiceName":"w","Upstreams":\#(upstreams)}}"#
         try expectEqual(refusals(text), [refusal])
@@ -63,10 +68,12 @@ struct NodeServiceValidationTests {
         try expectEqual(
             refusals(text),
             [
-                "expose.paths: empty path exposed", "expose.paths: duplicate listener ports exposed",
+                "expose.paths: empty path exposed",
+                "expose.paths: duplicate listener ports exposed",
                 "protocol 'tcp' not supported for path: , must be in: [http http2]",
                 "expose.paths: invalid listener port: 0",
-            ])
+            ]
+        )
     }
 
     @Test func ordinaryServices_needNothing() throws {

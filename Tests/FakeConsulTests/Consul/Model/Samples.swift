@@ -11,9 +11,15 @@ enum Samples {
 
     static var node: Node {
         Node(
-            id: "11111111-2222-3333-4444-555555555555", name: "n1", address: "10.0.0.1", datacenter: "dc1",
-            taggedAddresses: ["lan": "10.0.0.1"], meta: ["zone": "a"], locality: Locality(region: "eu", zone: "eu-1"),
-            indexes: RaftIndexes(create: 3, modify: 4))
+            id: "11111111-2222-3333-4444-555555555555",
+            name: "n1",
+            address: "10.0.0.1",
+            datacenter: "dc1",
+            taggedAddresses: ["lan": "10.0.0.1"],
+            meta: ["zone": "a"],
+            locality: Locality(region: "eu", zone: "eu-1"),
+            indexes: RaftIndexes(create: 3, modify: 4)
+        )
     }
 
     static var service: NodeService {
@@ -37,8 +43,15 @@ enum Samples {
     static var proxy: ConnectProxyConfig {
         var proxy = ConnectProxyConfig()
         proxy.envoyExtensions = [
-            EnvoyExtension(name: "e", required: true, arguments: config, consulVersion: "1", envoyVersion: "2")
+            EnvoyExtension(
+                name: "e",
+                required: true,
+                arguments: config,
+                consulVersion: "1",
+                envoyVersion: "2"
+            )
         ]
+
         proxy.destinationServiceName = "db"
         proxy.destinationServiceID = "db-1"
         proxy.localServiceAddress = "127.0.0.1"
@@ -50,19 +63,46 @@ enum Samples {
         proxy.meshGatewayMode = "local"
         proxy.expose = ExposeConfig(
             checks: true,
-            paths: [ExposePath(listenerPort: 1, path: "/p", localPathPort: 2, protocol: "http", parsedFromCheck: true)])
+            paths: [
+                ExposePath(
+                    listenerPort: 1,
+                    path: "/p",
+                    localPathPort: 2,
+                    protocol: "http",
+                    parsedFromCheck: true
+                )
+            ]
+        )
+
         proxy.transparentProxy = TransparentProxyConfig(outboundListenerPort: 7, dialedDirectly: true)
         proxy.accessLogs = AccessLogsConfig(
-            enabled: true, disableListenerLogs: true, type: "file", path: "/a", jsonFormat: "j", textFormat: "t")
+            enabled: true,
+            disableListenerLogs: true,
+            type: "file",
+            path: "/a",
+            jsonFormat: "j",
+            textFormat: "t"
+        )
+
         return proxy
     }
 
     static var upstream: Upstream {
         Upstream(
-            destinationType: "service", destinationNamespace: "ns", destinationPartition: "p", destinationPeer: "peer",
-            destinationName: "cache", datacenter: "dc2", localBindAddress: "127.0.0.2", localBindPort: 1000,
-            localBindSocketPath: "/u", localBindSocketMode: "0600", config: config,
-            meshGateway: MeshGatewayConfig(mode: "remote"), centrallyConfigured: true)
+            destinationType: "service",
+            destinationNamespace: "ns",
+            destinationPartition: "p",
+            destinationPeer: "peer",
+            destinationName: "cache",
+            datacenter: "dc2",
+            localBindAddress: "127.0.0.2",
+            localBindPort: 1000,
+            localBindSocketPath: "/u",
+            localBindSocketMode: "0600",
+            config: config,
+            meshGateway: MeshGatewayConfig(mode: "remote"),
+            centrallyConfigured: true
+        )
     }
 
     static var check: HealthCheck {
@@ -114,13 +154,28 @@ enum Samples {
     }
 
     static let pair = KVPair(
-        key: KVKey([0x61, 0xff]), value: [1, 2], flags: .max, session: "s", lockIndex: 1, createIndex: 2, modifyIndex: 3
+        key: KVKey([0x61, 0xff]),
+        value: [1, 2],
+        flags: .max,
+        session: "s",
+        lockIndex: 1,
+        createIndex: 2,
+        modifyIndex: 3
     )
 
     static let session = Session(
-        id: "s1", name: "n", node: "n1", lockDelay: .seconds(3), behavior: .delete, ttl: "30s",
-        nodeChecks: ["serfHealth"], serviceChecks: [.init(id: "c", namespace: "ns")], checks: ["gate"], createIndex: 9,
-        modifyIndex: 10)
+        id: "s1",
+        name: "n",
+        node: "n1",
+        lockDelay: .seconds(3),
+        behavior: .delete,
+        ttl: "30s",
+        nodeChecks: ["serfHealth"],
+        serviceChecks: [.init(id: "c", namespace: "ns")],
+        checks: ["gate"],
+        createIndex: 9,
+        modifyIndex: 10
+    )
 
     /// What reading back what was written and writing it again gives.
     static func again<Value: BinaryCodable>(_ value: Value) throws -> (value: Value, before: [UInt8], after: [UInt8]) {

@@ -13,7 +13,10 @@ struct ServiceDefinitionTests {
     @Test func emptyCheck_countsAsNone() throws {
         try expect(Self.decode(#"{"Name":"w","Check":{}}"#).checks.isEmpty)
         try expect(Self.decode(#"{"Name":"w","Check":null,"Checks":null}"#).checks.isEmpty)
-        try expectEqual(Self.decode(#"{"Name":"w","Check":{"TTL":"1s"},"Checks":[{"TTL":"2s"}]}"#).checks.count, 2)
+        try expectEqual(
+            Self.decode(#"{"Name":"w","Check":{"TTL":"1s"},"Checks":[{"TTL":"2s"}]}"#).checks.count,
+            2
+        )
     }
 
     @Test func id_isTheName_whereNoneIsGiven() throws {
@@ -26,16 +29,20 @@ struct ServiceDefinitionTests {
         (
             #"{"Name":"w","Tags":"one"}"#,
             "json: cannot unmarshal string into Go struct field .Alias.Tags of type []string"
-        ), (#"{"Name":"w","Nope":1}"#, "json: unknown field \"Nope\""),
+        ),
+        (#"{"Name":"w","Nope":1}"#, "json: unknown field \"Nope\""),
         (#"{"Name":"w","Check":{"TTL":"abc"}}"#, "time: invalid duration \"abc\""),
-    ]) func mistakes_areToldInGosWords(json: String, message: String) {
+    ])
+    func mistakes_areToldInGosWords(json: String, message: String) {
         #expect(throws: JSONError(message)) { try Self.decode(json) }
     }
 
     @Test func sidecar_takesOverWhatItDoesNotSay() throws {
         let definition = try Self.decode(
             #"{"Name":"web","ID":"w1","Port":80,"Tags":["t"],"Meta":{"k":"v"},"Address":"10.0.0.1","#
-                + #""Connect":{"SidecarService":{}}}"#)
+                + #""Connect":{"SidecarService":{}}}"#
+        )
+
         let sidecar = try require(definition.sidecarRegistration(token: "secret", .standard))
         expectEqual(sidecar.service.id, "w1-sidecar-proxy")
         expectEqual(sidecar.service.name, "web-sidecar-proxy")
@@ -52,7 +59,8 @@ struct ServiceDefinitionTests {
 
     @Test func sidecar_hasItsOwnTokenAndName() throws {
         let definition = try Self.decode(
-            #"{"Name":"web","Connect":{"sidecar_service":{"Name":"p","Port":9,"Token":"t"}}}"#)
+            #"{"Name":"web","Connect":{"sidecar_service":{"Name":"p","Port":9,"Token":"t"}}}"#
+        )
         let sidecar = try require(definition.sidecarRegistration(token: "secret", .standard))
         expectEqual(sidecar.service.name, "p")
         expectEqual(sidecar.service.port, 9)

@@ -18,6 +18,7 @@ struct UserEventTests {
         var event = UserEvent(name: "e")
         event.nodeFilter = "["
         expectEqual(event.refusal, "Invalid node filter: error parsing regexp: missing closing ]: `[`")
+
         event = UserEvent(name: "e")
         event.tagFilter = "a"
         expectEqual(event.refusal, "Cannot provide tag filter without service filter")
@@ -32,9 +33,11 @@ struct UserEventTests {
         event.nodeFilter = "^node"
         expect(event.isFor(node: "node1", services: []))
         expect(!event.isFor(node: "other", services: []))
+
         event.serviceFilter = "web"
         expect(!event.isFor(node: "node1", services: []))
         expect(event.isFor(node: "node1", services: [service]))
+
         event.tagFilter = "green"
         expect(!event.isFor(node: "node1", services: [service]))
     }
@@ -43,10 +46,12 @@ struct UserEventTests {
     @Test func size_isLimited_beforeAndAfterPacking() {
         var event = UserEvent(name: "e")
         event.id = String(repeating: "0", count: 36)
+
         func refusal(_ count: Int, at time: UInt64 = 1) -> String? {
             event.payload = [UInt8](repeating: 0, count: count)
             return event.sizeRefusal(at: time)
         }
+
         let before = "user event exceeds configured limit of 512 bytes before encoding"
         let after = "encoded user event exceeds configured limit of 512 bytes after encoding"
         expectNil(refusal(0))

@@ -26,6 +26,7 @@ struct AutopilotCommandTests {
             let command = Command.autopilot(configuration, isConditional: true)
             return store.apply(command, index: index, at: time).isAccepted ?? false
         }
+
         expect(!attempt(0, at: 1))
         _ = store.apply(.autopilot(AutopilotConfiguration(), isConditional: false), index: 2, at: time)
         expect(!attempt(1, at: 3))

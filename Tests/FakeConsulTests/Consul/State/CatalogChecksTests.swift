@@ -14,7 +14,9 @@ struct CatalogChecksTests {
         catalog.service(5, "db1", on: "n1", name: "db")
     }
 
-    private func check(_ id: String) -> HealthCheck? { catalog.store.catalog.check(id, onNode: "n1")?.value }
+    private func check(_ id: String) -> HealthCheck? {
+        catalog.store.catalog.check(id, onNode: "n1")?.value
+    }
 
     @Test func check_takesNameAndTagsFromItsService_andIsCriticalByDefault() {
         catalog.check(6, "c", on: "n1", service: "web1", status: HealthStatus(""))
@@ -28,6 +30,7 @@ struct CatalogChecksTests {
         catalog.check(7, "c", on: "n1", service: "web1", output: "x")
         expectEqual(check("c")?.indexes, RaftIndexes(create: 6, modify: 6))
         expect(catalog.touched().isEmpty)
+
         catalog.check(8, "c", on: "n1", service: "web1", output: "y")
         expectEqual(check("c")?.indexes, RaftIndexes(create: 6, modify: 8))
         expectEqual(catalog.checksIndex(), 8)
@@ -41,12 +44,16 @@ struct CatalogChecksTests {
         expectEqual(catalog.servicesIndex(), 5)
         expectEqual(catalog.nodesIndex(), 5)
         expectEqual(catalog.index(ofNode: "n1"), 5)
+
         let touched = catalog.touched()
         expect(
             touched.isSuperset(of: [
-                .service("web"), .record(.checksByService, CatalogKey.of("web")),
-                .record(.checksByNode, CatalogKey.of("n1")), .record(.checksByStatus, CatalogKey.of("passing")),
-            ]))
+                .service("web"),
+                .record(.checksByService, CatalogKey.of("web")),
+                .record(.checksByNode, CatalogKey.of("n1")),
+                .record(.checksByStatus, CatalogKey.of("passing")),
+            ])
+        )
         expect(!touched.contains(.instances("web")))
         expect(!touched.contains(.service("db")))
         expect(!touched.contains(.node("n1")))
@@ -56,6 +63,7 @@ struct CatalogChecksTests {
         catalog.check(6, "serfHealth", on: "n1")
         expectEqual(catalog.healthIndex("web"), 6)
         expectEqual(catalog.healthIndex("db"), 6)
+
         catalog.deregister(7, "n1", check: "SERFhealth")
         expectNil(check("serfHealth"))
         expectEqual(catalog.healthIndex("web"), 7)
@@ -69,8 +77,12 @@ struct CatalogChecksTests {
         #expect(throws: StateRefusal("Missing service registration")) {
             try catalog.store.ensureCheck(HealthCheck(node: "n1", id: "c", serviceID: "x"), index: 6)
         }
+
         let stray = RegisterCommand(
-            node: Node(name: "n1"), skipNodeUpdate: true, checks: [HealthCheck(node: "n2", id: "c")])
+            node: Node(name: "n1"),
+            skipNodeUpdate: true,
+            checks: [HealthCheck(node: "n2", id: "c")]
+        )
         expectEqual(catalog.register(6, stray).refusal, "check node \"n2\" does not match node \"n1\"")
     }
 
@@ -95,13 +107,18 @@ struct CatalogChecksTests {
         expectEqual(state("WARNING"), ["z", "a", "b"])
         expectEqual(state("any"), ["p", "z", "a", "b"])
         expect(state("critical").isEmpty)
+
         let ofNode = catalog.read { catalog.store.catalog.nodeChecks("N1", watch: &$0) }
         expectEqual(ofNode.value.map(\.value.id), ["a", "b"])
         expectEqual(ofNode.index, 10)
+
         let ofService = catalog.read { catalog.store.catalog.serviceChecks("web", watch: &$0) }
         expectEqual(ofService.value.map(\.value.id), ["b"])
         expectEqual(ofService.index, 10)
-        let narrowed = catalog.read { catalog.store.catalog.serviceChecks("web", meta: [("k", "v")], watch: &$0) }
+
+        let narrowed = catalog.read {
+            catalog.store.catalog.serviceChecks("web", meta: [("k", "v")], watch: &$0)
+        }
         expect(narrowed.value.isEmpty)
         expectEqual(narrowed.index, 8)
     }
@@ -112,6 +129,7 @@ struct CatalogChecksTests {
         let before = catalog.store.checkServiceNodesForTest("web")
         expectEqual(before.first?.checks.map(\.value.id), ["z-node", "a-svc"])
         expectEqual(before.first?.isPassing, true)
+
         catalog.check(8, "a-svc", on: "n1", service: "web1", status: .warning)
         expectEqual(catalog.store.checkServiceNodesForTest("web").first?.isPassing, false)
     }
@@ -122,12 +140,18 @@ struct CatalogChecksTests {
         session.nodeChecks = ["c"]
         _ = catalog.store.apply(.session(.set(session)), index: 7, at: Instant(nanoseconds: 0))
         expectEqual(catalog.store.sessions.count, 1)
+
         catalog.check(8, "c", on: "n1", service: "web1", status: .critical)
         expectEqual(catalog.store.sessions.count, 0)
     }
 
     @Test func deletedNode_endsItsSessions() {
-        _ = catalog.store.apply(.session(.set(Session(id: "s1", node: "n1"))), index: 6, at: Instant(nanoseconds: 0))
+        _ = catalog.store.apply(
+            .session(.set(Session(id: "s1", node: "n1"))),
+            index: 6,
+            at: Instant(nanoseconds: 0)
+        )
+
         catalog.deregister(7, "n1")
         expectEqual(catalog.store.sessions.count, 0)
     }

@@ -9,13 +9,16 @@ struct CatalogNodesTests {
     private let catalog = TestCatalog()
     private let id = "22222222-2222-2222-2222-222222222222"
 
-    private func node(_ name: String) -> Node? { catalog.store.catalog.node(named: name)?.value }
+    private func node(_ name: String) -> Node? {
+        catalog.store.catalog.node(named: name)?.value
+    }
 
     @Test func node_keepsItsIndexes_whenNothingChanges() {
         catalog.node(3, "n1")
         catalog.node(4, "n1")
         expectEqual(node("n1")?.indexes, RaftIndexes(create: 3, modify: 3))
         expectEqual(catalog.nodesIndex(), 3)
+
         catalog.node(5, "n1", address: "10.0.0.9")
         expectEqual(node("n1")?.indexes, RaftIndexes(create: 3, modify: 5))
         expectEqual(catalog.nodesIndex(), 5)
@@ -29,7 +32,9 @@ struct CatalogNodesTests {
     }
 
     @Test func nodes_areListedByNameInLowerCase() {
-        for (index, name) in ["b", "A", "C", "a1"].enumerated() { catalog.node(UInt64(index) + 3, name) }
+        for (index, name) in ["b", "A", "C", "a1"].enumerated() {
+            catalog.node(UInt64(index) + 3, name)
+        }
         let names = catalog.read { catalog.store.catalog.listNodes(watch: &$0).value.map(\.value.name) }
         expectEqual(names, ["A", "a1", "b", "C"])
     }
@@ -52,7 +57,9 @@ struct CatalogNodesTests {
         expectEqual(
             refusal,
             "failed inserting node: Error while renaming Node ID: \"\(other)\": Node name n1 is reserved by " + "node "
-                + "\(id) with name n1 (10.0.0.1)")
+                + "\(id) with name n1 (10.0.0.1)"
+        )
+
         catalog.check(6, "serfHealth", on: "n1", status: .critical)
         expectNil(catalog.node(7, "n1", id: other, address: "10.0.0.2").refusal)
         expectEqual(node("n1")?.id, other)
@@ -73,7 +80,8 @@ struct CatalogNodesTests {
         expectEqual(
             refusal,
             "failed inserting node: Error while renaming Node ID: \"\(id)\" (10.0.0.3): Node name n2 is "
-                + "reserved by node " + " with name n2 (10.0.0.1)")
+                + "reserved by node " + " with name n2 (10.0.0.1)"
+        )
         expect(node("n1") != nil)
     }
 
@@ -107,12 +115,21 @@ struct CatalogNodesTests {
         expectEqual(catalog.checksIndex(), 7)
         expectEqual(catalog.index(ofNode: "n1"), 7)
         expectEqual(catalog.index(ofService: "web"), 7)
+
         let touched = catalog.touched()
         for key in [
-            WatchKey.table(.nodes), .table(.services), .table(.checks), .node("n1"), .service("web"), .instances("web"),
-            .record(.checksByNode, CatalogKey.of("n1")), .record(.checksByService, CatalogKey.of("web")),
+            WatchKey.table(.nodes),
+            .table(.services),
+            .table(.checks),
+            .node("n1"),
+            .service("web"),
+            .instances("web"),
+            .record(.checksByNode, CatalogKey.of("n1")),
+            .record(.checksByService, CatalogKey.of("web")),
             .record(.checksByStatus, CatalogKey.of("passing")),
-        ] { expect(touched.contains(key), "\(key)") }
+        ] {
+            expect(touched.contains(key), "\(key)")
+        }
     }
 
     @Test func unknownNode_isDeletedWithoutAChange() {
@@ -137,12 +154,15 @@ struct CatalogNodesTests {
         func carryOut(_ verb: String, _ index: UInt64) throws {
             _ = try catalog.store.carryOut(verb, node, index: index)
         }
+
         #expect(throws: StateRefusal.self) { try carryOut("cas", 4) }
         node.indexes.modify = 2
         #expect(throws: StateRefusal.self) { try carryOut("cas", 4) }
+
         node.indexes.modify = 3
         try carryOut("cas", 4)
         #expect(throws: StateRefusal.self) { try carryOut("delete-cas", 5) }
+
         node.indexes.modify = 4
         try carryOut("delete-cas", 5)
     }

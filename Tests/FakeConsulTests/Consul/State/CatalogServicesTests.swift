@@ -25,6 +25,7 @@ struct CatalogServicesTests {
         expectEqual(service("web", on: "n1")?.indexes, RaftIndexes(create: 4, modify: 4))
         expectEqual(catalog.index(ofService: "web"), 4)
         expectEqual(catalog.servicesIndex(), 4)
+
         catalog.service(6, "web", on: "n1", tags: ["b"])
         expectEqual(service("web", on: "n1")?.indexes, RaftIndexes(create: 4, modify: 6))
         expectEqual(catalog.index(ofNode: "n1"), 6)
@@ -40,7 +41,10 @@ struct CatalogServicesTests {
     }
 
     @Test func instances_areListedByNodeThenID() {
-        for (index, name) in ["n2", "N1"].enumerated() { catalog.node(UInt64(index) + 3, name) }
+        for (index, name) in ["n2", "N1"].enumerated() {
+            catalog.node(UInt64(index) + 3, name)
+        }
+
         catalog.service(5, "b", on: "N1", name: "web")
         catalog.service(6, "A", on: "N1", name: "Web")
         catalog.service(7, "c", on: "n2", name: "web")
@@ -69,9 +73,11 @@ struct CatalogServicesTests {
         catalog.check(5, "c", on: "n1")
         expectEqual(catalog.index(ofService: "none"), 4)
         expectEqual(catalog.healthIndex("none"), 5)
+
         catalog.deregister(6, "n1", service: "web")
         expectEqual(catalog.index(ofService: "none"), 6)
         expectEqual(catalog.index(ofService: "web"), 6)
+
         catalog.node(7, "n2")
         expectEqual(catalog.healthIndex("none"), 6)
     }
@@ -83,6 +89,7 @@ struct CatalogServicesTests {
         catalog.deregister(6, "n1", service: "a")
         expectEqual(catalog.store.catalog.indexes.service("web"), 6)
         expectEqual(catalog.store.catalog.indexes.serviceExtinction, 0)
+
         catalog.deregister(7, "n1", service: "b")
         expectNil(catalog.store.catalog.indexes.service("web"))
         expectEqual(catalog.store.catalog.indexes.serviceExtinction, 7)
@@ -102,15 +109,22 @@ struct CatalogServicesTests {
         expectEqual(
             refusal,
             "failed inserting service: Invalid Service Meta for node n1 and serviceID web: Couldn't load metadata "
-                + "pair " + "('consul-x', '1'): Key prefix 'consul-' is reserved for internal use")
+                + "pair " + "('consul-x', '1'): Key prefix 'consul-' is reserved for internal use"
+        )
     }
 
     @Test func refusedRegistration_changesNothing() {
         let node = Node(name: "n1", address: "10.0.0.1")
         let check = HealthCheck(node: "n1", id: "c", serviceID: "none")
-        let command = RegisterCommand(node: node, service: NodeService(id: "web", name: "web"), checks: [check])
+        let command = RegisterCommand(
+            node: node,
+            service: NodeService(id: "web", name: "web"),
+            checks: [check]
+        )
         expectEqual(
-            catalog.register(3, command).refusal, "failed inserting check on node \"n1\": Missing service registration")
+            catalog.register(3, command).refusal,
+            "failed inserting check on node \"n1\": Missing service registration"
+        )
         expect(catalog.store.catalog.nodes.isEmpty)
         expect(catalog.store.catalog.services.isEmpty)
         expectEqual(catalog.nodesIndex(), 0)
@@ -124,16 +138,20 @@ struct CatalogServicesTests {
             $0.port = 21000
             $0.proxy.destinationServiceName = "web"
         }
+
         let found = catalog.read { catalog.store.catalog.connectServiceNodes("web", watch: &$0) }
         expectEqual(found.value.map { $0.value.service.id }, ["web-proxy"])
         expectEqual(found.index, 4)
+
         let health = catalog.read { catalog.store.catalog.checkConnectServiceNodes("web", watch: &$0) }
         expectEqual(health.index, 5)
         expectEqual(
             service("web-proxy", on: "n1")?.taggedAddresses,
-            ["consul-virtual": ServiceAddress(address: "240.0.0.1", port: 21000)])
+            ["consul-virtual": ServiceAddress(address: "240.0.0.1", port: 21000)]
+        )
         expectEqual(catalog.store.catalog.kindNames.names(of: .connectEnabled).names, ["web"])
         expect(catalog.touched().contains(.connectInstances("web")))
+
         catalog.deregister(6, "n1", service: "web-proxy")
         expect(catalog.store.catalog.kindNames.names(of: .connectEnabled).names.isEmpty)
         expectEqual(catalog.store.catalog.kindNames.names(of: .connectEnabled).index, 6)
@@ -145,12 +163,15 @@ struct CatalogServicesTests {
         func carryOut(_ verb: String, _ index: UInt64) throws {
             _ = try catalog.store.carryOut(verb, service, onNode: "n1", index: index)
         }
+
         try carryOut("cas", 4)
         service.port = 1
         #expect(throws: StateRefusal.self) { try carryOut("cas", 5) }
+
         service.indexes.modify = 4
         try carryOut("cas", 5)
         #expect(throws: StateRefusal.self) { try carryOut("delete-cas", 6) }
+
         service.indexes.modify = 5
         try carryOut("delete-cas", 6)
     }

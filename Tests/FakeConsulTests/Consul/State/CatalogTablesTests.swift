@@ -15,7 +15,9 @@ struct CatalogTablesTests {
     @Test func uuids_andTheirBeginnings_areBytes() {
         expectEqual(CatalogKey.uuid("AB-cd"), KVKey([0xab, 0xcd]))
         expectEqual(CatalogKey.uuid(""), KVKey([]))
-        for text in ["abc", "zz", "a-b-c-d-e-f", String(repeating: "a", count: 38)] { expectNil(CatalogKey.uuid(text)) }
+        for text in ["abc", "zz", "a-b-c-d-e-f", String(repeating: "a", count: 38)] {
+            expectNil(CatalogKey.uuid(text))
+        }
     }
 
     @Test func virtualIPs_countUp_andTheLastFreedComesFirst() {
@@ -24,6 +26,7 @@ struct CatalogTablesTests {
         expectEqual(addresses.assign(to: "a", in: range), "240.0.0.1")
         expectEqual(addresses.assign(to: "b", in: range), "240.0.0.2")
         expectEqual(addresses.address(of: "A", in: range), "240.0.0.1")
+
         addresses.free("a")
         addresses.free("b")
         addresses.free("none")
@@ -40,6 +43,7 @@ struct CatalogTablesTests {
         names.insert("gw", kind: .meshGateway, index: 6)
         expectEqual(names.names(of: .typical).names, ["api", "web"])
         expectEqual(names.names(of: .typical).index, 5)
+
         names.remove("nobody", kind: .meshGateway, index: 7)
         expectEqual(names.names(of: .meshGateway).names, ["gw"])
         expectEqual(names.names(of: .meshGateway).index, 7)
@@ -53,6 +57,7 @@ struct CatalogTablesTests {
         indexes.moveNodes(to: 2)
         expectEqual(indexes.service("WEB"), 5)
         expectEqual(indexes.nodes, 3)
+
         indexes.removeService("web")
         expectNil(indexes.service("web"))
         expectEqual(indexes.node("n"), 0)
@@ -61,7 +66,11 @@ struct CatalogTablesTests {
     @Test func catalog_ofManyServices_stayFast() {
         let catalog = TestCatalog()
         catalog.node(1, "n1")
-        for index in 0..<2_000 { catalog.service(UInt64(index) + 2, "s\(index)", on: "n1") }
+
+        for index in 0..<2_000 {
+            catalog.service(UInt64(index) + 2, "s\(index)", on: "n1")
+        }
+
         expectEqual(catalog.store.catalog.services.count, 2_000)
         expectEqual(catalog.index(ofService: "s1234"), 1_236)
         expectEqual(catalog.store.checkServiceNodesForTest("s1999").count, 1)

@@ -7,29 +7,43 @@ import Testing
 
 struct CommandBinaryTests {
     static let commands: [Command] = [
-        .kv("set", Samples.pair), .kv("cas", Samples.pair), .kv("lock", Samples.pair), .kv("unlock", Samples.pair),
-        .kv("delete", KVPair(key: "k")), .kv("delete-cas", KVPair(key: "k", modifyIndex: 9)),
-        .kv("delete-tree", KVPair()), .kv("reap", KVPair(modifyIndex: 300)), .session(.set(Samples.session)),
+        .kv("set", Samples.pair),
+        .kv("cas", Samples.pair),
+        .kv("lock", Samples.pair),
+        .kv("unlock", Samples.pair),
+        .kv("delete", KVPair(key: "k")),
+        .kv("delete-cas", KVPair(key: "k", modifyIndex: 9)),
+        .kv("delete-tree", KVPair()),
+        .kv("reap", KVPair(modifyIndex: 300)),
+        .session(.set(Samples.session)),
         .session(.delete(id: "s")),
         .transaction([
-            .kv(verb: "bogus", Samples.pair), .node(verb: "set", Samples.node),
-            .service(verb: "cas", Samples.service, node: "n1"), .check(verb: "get", Samples.check),
+            .kv(verb: "bogus", Samples.pair),
+            .node(verb: "set", Samples.node),
+            .service(verb: "cas", Samples.service, node: "n1"),
+            .check(verb: "get", Samples.check),
         ]),
         .register(
             RegisterCommand(
-                node: Samples.node, skipNodeUpdate: true, service: Samples.service,
-                checks: [Samples.check, Samples.check])),
+                node: Samples.node,
+                skipNodeUpdate: true,
+                service: Samples.service,
+                checks: [Samples.check, Samples.check]
+            )
+        ),
         .deregister(DeregisterCommand(node: "n", serviceID: "s", checkID: "c")),
     ]
 
-    @Test(arguments: commands) func command_roundTrips(_ command: Command) throws {
+    @Test(arguments: commands)
+    func command_roundTrips(_ command: Command) throws {
         let (copy, before, after) = try Samples.again(command)
         expectEqual(before, after)
         // The words of a command's parts are those that it had.
         expectEqual("\(copy)", "\(command)")
     }
 
-    @Test(arguments: commands) func cutInput_throws_wherever(_ command: Command) {
+    @Test(arguments: commands)
+    func cutInput_throws_wherever(_ command: Command) {
         let bytes = command.binaryForm
         for count in stride(from: 0, to: bytes.count, by: 3) {
             #expect(throws: FormatError.self) { try Command(binaryForm: Array(bytes[..<count])) }

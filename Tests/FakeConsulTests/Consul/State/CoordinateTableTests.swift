@@ -8,7 +8,11 @@ import Testing
 struct CoordinateTableTests {
     private let test = TestStore()
 
-    private func coordinate(_ x: Double, of node: String = "node1", segment: String = "") -> NodeCoordinate {
+    private func coordinate(
+        _ x: Double,
+        of node: String = "node1",
+        segment: String = ""
+    ) -> NodeCoordinate {
         var place = Coordinate.origin
         place.vector[0] = x
         return NodeCoordinate(node: node, segment: segment, coordinate: place)
@@ -18,8 +22,10 @@ struct CoordinateTableTests {
         test.apply(.coordinates([coordinate(1), coordinate(1, of: "none"), coordinate(.nan)]), at: 5)
         expectEqual(test.store.coordinates.all, [coordinate(1)])
         expectEqual(test.store.coordinates.index, 5)
+
         test.apply(.coordinates([coordinate(2, of: "none")]), at: 6)
         expectEqual(test.store.coordinates.index, 5)
+
         test.apply(.coordinates([coordinate(3, of: "NODE1")]), at: 7)
         expectEqual(test.store.coordinates.all, [coordinate(3, of: "NODE1")])
     }
@@ -36,8 +42,14 @@ struct CoordinateTableTests {
     @Test func distance_isOfTheSegmentThatBothHave() {
         let server = [coordinate(0), coordinate(0.5, segment: "a")]
         expectEqual(CoordinateTable.distance(from: server, to: [coordinate(1)]), 1_000_020_000)
-        expectEqual(CoordinateTable.distance(from: server, to: [coordinate(1, segment: "a")]), 500_019_999)
-        expectEqual(CoordinateTable.distance(from: [coordinate(1, segment: "a")], to: server), 500_019_999)
+        expectEqual(
+            CoordinateTable.distance(from: server, to: [coordinate(1, segment: "a")]),
+            500_019_999
+        )
+        expectEqual(
+            CoordinateTable.distance(from: [coordinate(1, segment: "a")], to: server),
+            500_019_999
+        )
         expectNil(CoordinateTable.distance(from: server, to: [coordinate(1, segment: "b")]))
         expectNil(CoordinateTable.distance(from: server, to: []))
     }
@@ -45,10 +57,13 @@ struct CoordinateTableTests {
     @Test func distance_isUnknownBetweenSpaces_andTakesAdjustments() {
         var other = Coordinate(vector: [1, 2])
         expectNil(Coordinate.origin.distance(to: other))
+
         other = Coordinate(vector: Array(repeating: 0, count: 8), adjustment: -5, height: 1)
         expectEqual(Coordinate(vector: other.vector, height: 1).distance(to: other), 2_000_000_000)
+
         other.adjustment = 0.5
         expectEqual(other.distance(to: other), 3_000_000_000)
+
         other.height = .greatestFiniteMagnitude
         expectEqual(other.distance(to: other), .min)
     }
@@ -57,6 +72,7 @@ struct CoordinateTableTests {
         test.apply(.coordinates([coordinate(1)]), at: 5)
         let (snapshot, before, after) = try Samples.again(test.store.snapshot)
         expectEqual(before, after)
+
         let other = StateStore()
         other.restore(snapshot)
         expectEqual(other.coordinates.all, [coordinate(1)])

@@ -28,6 +28,7 @@ struct KVTableTests {
         test.apply(.delete("p/b"), at: 4)
         test.set("q", "w", at: 5)
         expectEqual(test.listIndex("p/"), 4)
+
         test.apply(.delete("p/a"), at: 6)
         test.set("q", "x", at: 7)
         expectEqual(test.listIndex("p/"), 6)
@@ -41,8 +42,10 @@ struct KVTableTests {
         test.apply(.delete("p/a"), at: 2)
         test.set("q", at: 3)
         expectEqual(test.listIndex("p/"), 2)
+
         test.apply(.reapTombstones(upTo: 1), at: 4)
         expectEqual(test.listIndex("p/"), 2)
+
         test.apply(.reapTombstones(upTo: 2), at: 5)
         expectEqual(test.listIndex("p/"), 3)
         expect(test.store.kv.tombstones.isEmpty)
@@ -50,13 +53,18 @@ struct KVTableTests {
 
     @Test func deleteTree_leavesOneTombstone_andNoneForTheWholeStore() {
         let test = TestStore()
-        for (offset, key) in ["a/1", "a/2", "ab", "b"].enumerated() { test.set(KVKey(key), at: UInt64(offset + 1)) }
+        for (offset, key) in ["a/1", "a/2", "ab", "b"].enumerated() {
+            test.set(KVKey(key), at: UInt64(offset + 1))
+        }
+
         test.apply(.deleteTree("a/"), at: 5)
         expectEqual(test.store.kv.pairs.map(\.key), ["ab", "b"])
         expectEqual(test.store.kv.tombstones.map(\.key), ["a/"])
+
         test.set("z", at: 6)
         expectEqual(test.listIndex("a/"), 5)
         expectEqual(test.listIndex("a/1"), 6)
+
         test.apply(.deleteTree(""), at: 7)
         expectEqual(test.store.kv.tombstones.count, 1)
         expectEqual(test.listIndex(""), 7)
@@ -76,10 +84,14 @@ struct KVTableTests {
     @Test func keys_areCutAtTheSeparator() {
         let test = TestStore()
         let keys = ["web/a", "web/b", "web/sub/c", "web/sub/d", "website", "zoo"]
-        for (offset, key) in keys.enumerated() { test.set(KVKey(key), at: UInt64(offset + 1)) }
+        for (offset, key) in keys.enumerated() {
+            test.set(KVKey(key), at: UInt64(offset + 1))
+        }
+
         func list(_ prefix: KVKey, _ separator: String) -> [String] {
             test.store.kv.keys(withPrefix: prefix, separator: Array(separator.utf8)).map(\.text)
         }
+
         expectEqual(list("", ""), keys)
         expectEqual(list("", "/"), ["web/", "website", "zoo"])
         expectEqual(list("web/", "/"), ["web/a", "web/b", "web/sub/"])
@@ -96,8 +108,10 @@ struct KVTableTests {
         test.set("a/b", at: 1)
         test.set("a/c", at: 2)
         expectEqual(test.store.takeTouched(), [.kvKey("a/b"), .kvKey("a/c")])
+
         test.set("a/b", at: 3)
         expect(test.store.takeTouched().isEmpty)
+
         test.apply(.deleteTree("a"), at: 4)
         expectEqual(test.store.takeTouched(), [.kvKey("a/b"), .kvKey("a/c")])
     }
@@ -113,10 +127,13 @@ struct KVTableTests {
     @Test func list_watchesItsNeighbourhood_whereItHasNone() {
         let test = TestStore()
         expectEqual(test.listWatch("p/"), [.kvPrefix("")])
+
         test.set("q", at: 1)
         expectEqual(test.listWatch("p/"), [.kvPrefix("")])
+
         test.set("prod/a", at: 2)
         expectEqual(test.listWatch("p/"), [.kvPrefix("p")])
+
         test.set("prod/b", at: 3)
         test.set("priority", at: 4)
         expectEqual(test.listWatch("prod/c"), [.kvPrefix("pro")])
@@ -137,10 +154,18 @@ struct KVTableTests {
         test.set("b", at: 2)
         test.apply(.delete("b"), at: 3)
         var copy = KVTable()
-        for (_, pair) in test.store.kv.pairs { copy.restore(pair) }
-        for (key, tombstone) in test.store.kv.tombstones { copy.restoreTombstone(of: key, index: tombstone) }
+
+        for (_, pair) in test.store.kv.pairs {
+            copy.restore(pair)
+        }
+
+        for (key, tombstone) in test.store.kv.tombstones {
+            copy.restoreTombstone(of: key, index: tombstone)
+        }
+
         expectEqual(copy.pairsIndex, 1)
         expectEqual(copy.tombstonesIndex, 3)
+
         copy.pairsIndex = 3
         expectEqual(copy.maxIndex, 3)
         expectEqual(copy.pairs.map(\.value), test.store.kv.pairs.map(\.value))

@@ -6,7 +6,9 @@ import Testing
 @testable import FakeConsul
 
 struct LockDelaysTests {
-    private func key(_ number: Int) -> KVKey { KVKey("k\(number)") }
+    private func key(_ number: Int) -> KVKey {
+        KVKey("k\(number)")
+    }
 
     @Test func delay_endsByItself_andANewOneReplacesIt() {
         var delays = LockDelays()
@@ -14,6 +16,7 @@ struct LockDelaysTests {
         delays.set(.seconds(15), for: "k", at: start)
         expectEqual(delays.end(for: "k", at: start + .seconds(14)), start + .seconds(15))
         expectNil(delays.end(for: "k", at: start + .seconds(15)))
+
         delays.set(.seconds(5), for: "k", at: start + .seconds(1))
         expectNil(delays.end(for: "k", at: start + .seconds(6)))
     }
@@ -23,7 +26,10 @@ struct LockDelaysTests {
         for number in 0..<1_000 {
             delays.set(.seconds(10), for: key(number), at: Instant(nanoseconds: 0) + .seconds(number))
         }
+
         let now = Instant(nanoseconds: 0) + .seconds(1_000)
-        for number in 0..<1_000 { expectEqual(delays.end(for: key(number), at: now) != nil, number > 990) }
+        for number in 0..<1_000 {
+            expectEqual(delays.end(for: key(number), at: now) != nil, number > 990)
+        }
     }
 }

@@ -9,11 +9,17 @@ struct PreparedQueryTableTests {
     private let test = TestStore()
     private static let ids = (1...9).map { "0000000\($0)-0000-0000-0000-000000000000" }
 
-    private func query(_ number: Int, _ name: String, service: String = "web", template: Bool = false) -> PreparedQuery
-    {
+    private func query(
+        _ number: Int,
+        _ name: String,
+        service: String = "web",
+        template: Bool = false
+    ) -> PreparedQuery {
         var query = PreparedQuery(id: Self.ids[number], name: name)
         query.service.service = service
-        if template { query.template.type = PreparedQuery.namePrefixMatch }
+        if template {
+            query.template.type = PreparedQuery.namePrefixMatch
+        }
         return query
     }
 
@@ -22,7 +28,9 @@ struct PreparedQueryTableTests {
     }
 
     private func resolved(_ name: String) throws -> String? {
-        try test.store.preparedQueries.resolve(name, segment: "").map { "\($0.name):\($0.service.service)" }
+        try test.store.preparedQueries.resolve(name, segment: "").map {
+            "\($0.name):\($0.service.service)"
+        }
     }
 
     @Test func resolve_prefersIDs_thenNames_thenTheLongestTemplate() throws {
@@ -45,9 +53,16 @@ struct PreparedQueryTableTests {
         expectNil(set(query(1, "web"), at: 2))
         expectEqual(set(query(2, "Web"), at: 3), "name 'Web' aliases an existing query name")
         expectNil(set(query(1, "WEB"), at: 4))
-        expectEqual(set(query(2, Self.ids[1]), at: 5), "name '\(Self.ids[1])' aliases an existing query ID")
+        expectEqual(
+            set(query(2, Self.ids[1]), at: 5),
+            "name '\(Self.ids[1])' aliases an existing query ID"
+        )
         expectNil(set(query(3, "", template: true), at: 6))
-        expectEqual(set(query(4, "", template: true), at: 7), "a query template with an empty name already exists")
+        expectEqual(
+            set(query(4, "", template: true), at: 7),
+            "a query template with an empty name already exists"
+        )
+
         let indexes = test.store.preparedQueries.all.map(\.query.indexes)
         expectEqual(indexes, [.init(create: 2, modify: 4), .init(create: 6, modify: 6)])
         expectEqual(test.store.preparedQueries.index, 6)
@@ -57,21 +72,28 @@ struct PreparedQueryTableTests {
         var bad = query(1, "t")
         bad.template.type = "zzz"
         expectEqual(set(bad, at: 2), "failed compiling template: Bad Template.Type 'zzz'")
+
         bad = query(1, "t", service: "${name.full", template: true)
         expectEqual(
             set(bad, at: 3),
             "failed compiling template: Bad format '${name.full' in Service.Service: "
-                + "parse error at 1:12: expected \"}\" but found end of string")
+                + "parse error at 1:12: expected \"}\" but found end of string"
+        )
+
         bad = query(1, "t", template: true)
         bad.service.tags = ["x", "${nope}"]
         expectEqual(
             set(bad, at: 4),
             "failed compiling template: Bad evaluation for '${nope}' in Service.Tags[1]: "
-                + "1:3: unknown variable accessed: nope")
+                + "1:3: unknown variable accessed: nope"
+        )
+
         bad.service.tags = nil
         bad.template.regexp = "("
         expectEqual(
-            set(bad, at: 5), "failed compiling template: Bad Regexp: error parsing regexp: missing closing ): `(`")
+            set(bad, at: 5),
+            "failed compiling template: Bad Regexp: error parsing regexp: missing closing ): `(`"
+        )
     }
 
     @Test func session_takesItsQueriesWithIt() throws {
@@ -80,8 +102,10 @@ struct PreparedQueryTableTests {
         bound.session = "s"
         expectNil(set(bound, at: 3))
         expectNil(set(query(2, "other"), at: 4))
+
         bound.session = "none"
         expectEqual(set(bound, at: 5), "invalid session \"none\"")
+
         test.apply(.session(.delete(id: "s")), at: 6)
         expectEqual(test.store.preparedQueries.all.map(\.query.name), ["other"])
         expectEqual(test.store.preparedQueries.index, 6)
@@ -94,19 +118,28 @@ struct PreparedQueryTableTests {
             (String(repeating: "-", count: 36), "UUID should have maximum of 4 \"-\"; got 36"),
             ("-" + String(repeating: "0", count: 35), "Input (without hyphens) must be even length"),
             (String(repeating: "z", count: 36), "Invalid UUID: encoding/hex: invalid byte: U+007A 'z'"),
-        ] { #expect(throws: StateRefusal("failed prepared query lookup: index error: " + words)) { try table.get(id) } }
+        ] {
+            #expect(throws: StateRefusal("failed prepared query lookup: index error: " + words)) { try table.get(id) }
+        }
     }
 
     @Test func snapshot_keepsThem_andTheirTemplates() throws {
         expectNil(set(query(3, "geo-", service: "${name.suffix}", template: true), at: 4))
         var whole = query(1, "whole")
-        whole.service.failover = .init(nearest: 2, datacenters: ["dc2"], targets: [.init(peer: "p", datacenter: "")])
+        whole.service.failover = .init(
+            nearest: 2,
+            datacenters: ["dc2"],
+            targets: [.init(peer: "p", datacenter: "")]
+        )
+
         whole.service.nodeMeta = ["a": "b"]
         whole.service.tags = []
         whole.dnsTTL = "10s"
         expectNil(set(whole, at: 5))
+
         let (snapshot, before, after) = try Samples.again(test.store.snapshot)
         expectEqual(before, after)
+
         let other = StateStore()
         other.restore(snapshot)
         expectEqual(other.preparedQueries.all.map(\.query), test.store.preparedQueries.all.map(\.query))

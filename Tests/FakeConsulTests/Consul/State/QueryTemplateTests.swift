@@ -10,7 +10,11 @@ struct QueryTemplateTests {
     private func template(removesEmptyTags: Bool = false) throws -> QueryTemplate {
         var query = PreparedQuery(name: "hello-")
         query.template = .init(
-            type: PreparedQuery.namePrefixMatch, regexp: "^(.*?)-(.*?)-(.*)$", removesEmptyTags: removesEmptyTags)
+            type: PreparedQuery.namePrefixMatch,
+            regexp: "^(.*?)-(.*?)-(.*)$",
+            removesEmptyTags: removesEmptyTags
+        )
+
         query.service.service = "${name.prefix} xxx ${name.full} xxx ${name.suffix} xxx ${agent.segment}"
         query.service.tags = (-1...4).map { "${match(\($0))}" } + ["${40 + 2}"]
         query.service.nodeMeta = ["foo": "${match(1)}"]
@@ -20,7 +24,10 @@ struct QueryTemplateTests {
 
     @Test func render_fillsInEveryText() throws {
         let query = try template().render("hello-foo-bar-none", segment: "segment-bar")
-        expectEqual(query.service.service, "hello- xxx hello-foo-bar-none xxx foo-bar-none xxx segment-bar")
+        expectEqual(
+            query.service.service,
+            "hello- xxx hello-foo-bar-none xxx foo-bar-none xxx segment-bar"
+        )
         expectEqual(query.service.tags, ["", "hello-foo-bar-none", "hello", "foo", "bar-none", "", "42"])
         expectEqual(query.service.nodeMeta, ["foo": "hello"])
         expectEqual(query.service.failover.targets, [.init(peer: "foo", datacenter: "bar-none")])

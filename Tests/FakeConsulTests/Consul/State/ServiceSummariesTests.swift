@@ -7,23 +7,32 @@ import Testing
 
 struct ServiceSummariesTests {
     private func instance(
-        _ name: String, on node: String = "n", mode: String? = nil, tags: [String] = [],
+        _ name: String,
+        on node: String = "n",
+        mode: String? = nil,
+        tags: [String] = [],
         checks: [(String, HealthStatus)] = []
     ) -> InstanceHealth {
         var service = NodeService(id: name, name: mode == nil ? name : name + "-proxy")
         service.tags = tags
+
         if let mode {
             service.kind = .connectProxy
             service.proxy.destinationServiceName = name
             service.proxy.mode = mode
         }
+
         let found = checks.map { id, status in
             var check = HealthCheck(node: node, id: id)
             check.status = status
             return Stored(check)
         }
+
         return InstanceHealth(
-            node: Stored(Node(name: node)), record: Stored(ServiceRecord(node: node, service: service)), checks: found)
+            node: Stored(Node(name: node)),
+            record: Stored(ServiceRecord(node: node, service: service)),
+            checks: found
+        )
     }
 
     @Test func checks_ofOneNode_countOnce() {
@@ -32,6 +41,7 @@ struct ServiceSummariesTests {
             instance("web", tags: ["b", "a"], checks: node),
             instance("web", tags: ["a"], checks: node + [("c", .warning)]),
         ])
+
         let web = summaries.sorted()[0]
         expectEqual(web.instanceCount, 2)
         expectEqual(web.passing, 1)

@@ -46,6 +46,9 @@ struct SessionTableTests {
         _ = table.list(watch: &watch)
         _ = table.list(onNode: "Node2", watch: &watch)
         _ = table.list(onNode: "none", watch: &watch)
-        expectEqual(watch.keys, [.session("aa"), .table(.sessions), .nodeSessions("node2"), .table(.sessions)])
+        expectEqual(
+            watch.keys,
+            [.session("aa"), .table(.sessions), .nodeSessions("node2"), .table(.sessions)]
+        )
     }
 }

@@ -12,7 +12,11 @@ struct StateSnapshotTests {
         test.apply(.register(RegisterCommand(node: Samples.node)), at: 1)
         var service = Samples.service
         service.connect = ServiceConnect()
-        test.apply(.register(RegisterCommand(node: Samples.node, service: service, checks: [Samples.check])), at: 2)
+        test.apply(
+            .register(RegisterCommand(node: Samples.node, service: service, checks: [Samples.check])),
+            at: 2
+        )
+
         test.apply(.session(.set(Session(id: "s", node: "n1", ttl: "30s"))), at: 3, seconds: 40)
         test.apply(.lock(KVPair(key: "held", session: "s")), at: 4)
         test.set("a/1", at: 5)
@@ -26,13 +30,18 @@ struct StateSnapshotTests {
     @Test func restored_answersTheSame() throws {
         let (snapshot, before, after) = try Samples.again(test.store.snapshot)
         expectEqual(before, after)
+
         let other = TestStore()
         other.set("gone", at: 1)
         other.store.restore(snapshot)
         expectEqual(other.store.appliedIndex, 9)
         expectEqual(other.store.entryTime, Instant(nanoseconds: 50_000_000_000))
         expectEqual(other.store.kv.pairs.map(\.value), test.store.kv.pairs.map(\.value))
-        for prefix: KVKey in ["", "a", "a/1", "none"] { expectEqual(other.listIndex(prefix), test.listIndex(prefix)) }
+
+        for prefix: KVKey in ["", "a", "a/1", "none"] {
+            expectEqual(other.listIndex(prefix), test.listIndex(prefix))
+        }
+
         expectEqual(other.store.kv.keys(heldBy: "s"), ["held"])
         expectEqual(other.store.sessions.all, test.store.sessions.all)
         expectEqual(other.store.sessions.index, 9)
@@ -44,12 +53,14 @@ struct StateSnapshotTests {
     @Test func restored_goesOnTheSame() throws {
         let other = TestStore()
         other.store.restore(try Samples.again(test.store.snapshot).value)
+
         for store in [test, other] {
             store.apply(.kv("lock", KVPair(key: "b", session: "s")), at: 10)
             store.apply(.deregister(DeregisterCommand(node: "n1", serviceID: "web-1")), at: 11)
             store.apply(.register(RegisterCommand(node: Samples.node, service: Samples.service)), at: 12)
             store.apply(.deregister(DeregisterCommand(node: "n1")), at: 13)
         }
+
         expectEqual(test.store.snapshot.binaryForm, other.store.snapshot.binaryForm)
         expectEqual(other.pair("held")?.session, "")
     }
@@ -70,7 +81,9 @@ struct StateSnapshotTests {
         var random = SeededRandom(seed: 3)
         for _ in 0..<1_000 {
             var bytes = whole
-            for _ in 0...random.below(3) { bytes[Int(random.below(UInt64(bytes.count)))] = UInt8(random.below(256)) }
+            for _ in 0...random.below(3) {
+                bytes[Int(random.below(UInt64(bytes.count)))] = UInt8(random.below(256))
+            }
             _ = try? StateSnapshot(binaryForm: random.below(4) == 0 ? Array(bytes[..<Int(random.below(200))]) : bytes)
         }
     }

@@ -6,13 +6,24 @@ import Testing
 @testable import FakeConsul
 
 struct StateStoreKVTests {
-    private func pair(_ key: KVKey, _ value: String = "v", session: String = "", modifyIndex: UInt64 = 0) -> KVPair {
+    private func pair(
+        _ key: KVKey,
+        _ value: String = "v",
+        session: String = "",
+        modifyIndex: UInt64 = 0
+    ) -> KVPair {
         KVPair(key: key, value: Array(value.utf8), session: session, modifyIndex: modifyIndex)
     }
 
-    private func makeSession(_ test: TestStore, _ id: String, _ behavior: Session.Behavior = .release, at index: UInt64)
-    {
-        if test.store.catalog.node(named: "node1") == nil { test.store.catalog.put(Node(name: "node1")) }
+    private func makeSession(
+        _ test: TestStore,
+        _ id: String,
+        _ behavior: Session.Behavior = .release,
+        at index: UInt64
+    ) {
+        if test.store.catalog.node(named: "node1") == nil {
+            test.store.catalog.put(Node(name: "node1"))
+        }
         test.apply(.session(.set(Session(id: id, node: "node1", behavior: behavior))), at: index)
     }
 
@@ -22,6 +33,7 @@ struct StateStoreKVTests {
         test.set("same", at: 2)
         expectEqual(test.pair("same")?.modifyIndex, 1)
         expectEqual(test.store.kv.maxIndex, 1)
+
         test.apply(.set(KVPair(key: "same", value: Array("v".utf8), flags: 1)), at: 3)
         expectEqual(test.pair("same").map { [$0.createIndex, $0.modifyIndex] }, [1, 3])
     }
@@ -46,6 +58,7 @@ struct StateStoreKVTests {
         expectEqual(test.apply(.lock(pair("l", "by two", session: "s2")), at: 4).isAccepted, false)
         expectEqual(test.apply(.lock(pair("l", "again", session: "s1")), at: 5).isAccepted, true)
         expectEqual(test.pair("l").map { [$0.lockIndex, $0.createIndex, $0.modifyIndex] }, [1, 3, 5])
+
         test.set("l", "plain", at: 6)
         expectEqual(test.pair("l").map { [$0.lockIndex, $0.modifyIndex] }, [0, 6])
         expectEqual(test.pair("l")?.session, "s1")
@@ -73,6 +86,7 @@ struct StateStoreKVTests {
         test.apply(.session(.delete(id: "S")), at: 5, seconds: 100)
         expectEqual(test.pair("a").map { [$0.lockIndex, $0.modifyIndex] }, [1, 5])
         expectEqual(test.pair("a")?.session, "")
+
         let now = Instant(nanoseconds: 100_000_000_000)
         expectEqual(test.store.kv.lockDelays.end(for: "a", at: now), now + .seconds(15))
         expectNil(test.store.kv.lockDelays.end(for: "a", at: now + .seconds(15)))
@@ -94,9 +108,11 @@ struct StateStoreKVTests {
     @Test func deletedAndOverwrittenKeys_areNoLongerTheSessions() {
         let test = TestStore()
         makeSession(test, "s", at: 1)
+
         for (offset, key) in ["a", "t/b", "c"].enumerated() {
             test.apply(.lock(pair(KVKey(key), session: "s")), at: UInt64(offset + 2))
         }
+
         test.apply(.delete("a"), at: 5)
         test.apply(.deleteTree("t"), at: 6)
         expectEqual(test.store.kv.keys(heldBy: "s"), ["c"])

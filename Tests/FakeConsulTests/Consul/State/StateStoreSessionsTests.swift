@@ -18,7 +18,12 @@ struct StateStoreSessionsTests {
         test.apply(.register(RegisterCommand(node: Node(name: "n"), checks: checks)), at: index)
     }
 
-    private func create(_ id: String, node: String = "n", checks: [String], at index: UInt64) -> CommandResult {
+    private func create(
+        _ id: String,
+        node: String = "n",
+        checks: [String],
+        at index: UInt64
+    ) -> CommandResult {
         test.apply(.session(.set(Session(id: id, node: node, nodeChecks: checks))), at: index)
     }
 
@@ -26,7 +31,10 @@ struct StateStoreSessionsTests {
         register([check("bad", .critical), check("good", .warning)], at: 1)
         expectEqual(create("s", node: "x", checks: [], at: 2).refusal, "Missing node registration")
         expectEqual(create("s", checks: ["no"], at: 3).refusal, "Missing check 'no' registration")
-        expectEqual(create("s", checks: ["good", "bad"], at: 4).refusal, "Check 'bad' is in critical state")
+        expectEqual(
+            create("s", checks: ["good", "bad"], at: 4).refusal,
+            "Check 'bad' is in critical state"
+        )
         expectEqual(create("", checks: [], at: 5).refusal, "Missing session ID")
         expectEqual(create("s", checks: ["good"], at: 6).id, "s")
         expectEqual(test.store.sessions["s"]?.createIndex, 6)
@@ -39,8 +47,10 @@ struct StateStoreSessionsTests {
         _ = create("s2", checks: ["b"], at: 3)
         register([check("A", .warning)], at: 4)
         expect(test.store.sessions["s1"] != nil)
+
         register([check("a", .critical)], at: 5)
         expectNil(test.store.sessions["s1"])
+
         test.apply(.deregister(DeregisterCommand(node: "n", checkID: "b")), at: 6)
         expectNil(test.store.sessions["s2"])
         expectEqual(test.store.sessions.index, 6)
@@ -53,6 +63,7 @@ struct StateStoreSessionsTests {
         _ = test.store.takeTouched()
         test.apply(.deregister(DeregisterCommand(node: "n")), at: 4)
         expectEqual(test.store.sessions.count, 0)
+
         let touched = test.store.takeTouched()
         expect(touched.contains(.session("s1")))
         expect(touched.contains(.nodeSessions("n")))

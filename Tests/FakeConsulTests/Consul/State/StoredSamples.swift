@@ -7,25 +7,49 @@ extension Samples {
     static let indexes = RaftIndexes(create: 300, modify: 7)
 
     /// Copies of a value with one of the flags each.
-    private static func flagged<Value>(_ value: Value, _ flags: WritableKeyPath<Value, Bool>...) -> [Value] {
+    private static func flagged<Value>(
+        _ value: Value,
+        _ flags: WritableKeyPath<Value, Bool>...
+    ) -> [Value] {
         flags.map { flag in
             var copy = value
-            for other in flags { copy[keyPath: other] = other == flag }
+            for other in flags {
+                copy[keyPath: other] = other == flag
+            }
             return copy
         }
     }
 
     static var registrations: [Command] {
         let definitions = flagged(
-            definition, \.tlsSkipsVerify, \.disablesRedirects, \.tcpUsesTLS, \.h2PingUsesTLS, \.grpcUsesTLS)
+            definition,
+            \.tlsSkipsVerify,
+            \.disablesRedirects,
+            \.tcpUsesTLS,
+            \.h2PingUsesTLS,
+            \.grpcUsesTLS
+        )
+
         let checks = definitions.map { definition in
             var check = check
             check.definition = definition
             return check
         }
-        let services = flagged(service, \.proxy.accessLogs.enabled, \.proxy.accessLogs.disableListenerLogs)
+
+        let services = flagged(
+            service,
+            \.proxy.accessLogs.enabled,
+            \.proxy.accessLogs.disableListenerLogs
+        )
+
         return services.map { .register(RegisterCommand(node: node, service: $0, checks: checks)) } + [
-            .register(RegisterCommand(node: node, skipNodeUpdate: true, service: NodeService(id: "a", name: "b"))),
+            .register(
+                RegisterCommand(
+                    node: node,
+                    skipNodeUpdate: true,
+                    service: NodeService(id: "a", name: "b")
+                )
+            ),
             .register(RegisterCommand(node: node, peer: "p")),
             .deregister(DeregisterCommand(node: "n", serviceID: "s", checkID: "c")),
             .deregister(DeregisterCommand(node: "n", serviceID: "s", checkID: "c", peer: "p")),
@@ -33,16 +57,27 @@ extension Samples {
     }
 
     static var token: ACLToken {
-        var token = ACLToken(accessorID: "a", secretID: "s", description: "d", isLocal: true, authMethod: "m")
+        var token = ACLToken(
+            accessorID: "a",
+            secretID: "s",
+            description: "d",
+            isLocal: true,
+            authMethod: "m"
+        )
+
         token.policies = [ACLLink(id: "p1", name: "not stored"), ACLLink(id: "p2")]
         token.roles = [ACLLink(id: "r")]
         token.serviceIdentities = [ACLServiceIdentity(serviceName: "web", datacenters: ["dc1"])]
         token.nodeIdentities = [ACLNodeIdentity(nodeName: "n", datacenter: "dc2")]
         token.templatedPolicies = [
             ACLTemplatedPolicy(
-                templateID: "t", templateName: "builtin/node", variables: ACLTemplatedPolicy.Variables(name: "n"),
-                datacenters: ["dc3"])
+                templateID: "t",
+                templateName: "builtin/node",
+                variables: ACLTemplatedPolicy.Variables(name: "n"),
+                datacenters: ["dc3"]
+            )
         ]
+
         token.expirationTime = Instant(nanoseconds: 99)
         token.createTime = Instant(nanoseconds: -3)
         token.hash = [1, 2, 255]
@@ -52,37 +87,68 @@ extension Samples {
 
     static var policy: ACLPolicy {
         ACLPolicy(
-            id: "i", name: "n", description: "d", rules: "r", datacenters: ["dc1"], hash: [200, 3], indexes: indexes)
+            id: "i",
+            name: "n",
+            description: "d",
+            rules: "r",
+            datacenters: ["dc1"],
+            hash: [200, 3],
+            indexes: indexes
+        )
     }
 
     static var role: ACLRole {
         ACLRole(
-            id: "i", name: "n", description: "d", policies: [ACLLink(id: "p")],
+            id: "i",
+            name: "n",
+            description: "d",
+            policies: [ACLLink(id: "p")],
             serviceIdentities: [ACLServiceIdentity(serviceName: "w")],
-            nodeIdentities: [ACLNodeIdentity(nodeName: "x", datacenter: "y")], hash: [4], indexes: indexes)
+            nodeIdentities: [ACLNodeIdentity(nodeName: "x", datacenter: "y")],
+            hash: [4],
+            indexes: indexes
+        )
     }
 
     static var bindingRule: ACLBindingRule {
         ACLBindingRule(
-            id: "i", description: "d", authMethod: "m", selector: "s", bindType: "t", bindName: "n",
-            bindVars: ACLTemplatedPolicy.Variables(name: "v"), indexes: indexes)
+            id: "i",
+            description: "d",
+            authMethod: "m",
+            selector: "s",
+            bindType: "t",
+            bindName: "n",
+            bindVars: ACLTemplatedPolicy.Variables(name: "v"),
+            indexes: indexes
+        )
     }
 
     static var authMethod: ACLAuthMethod {
         ACLAuthMethod(
-            name: "n", type: "t", displayName: "dn", description: "d", maxTokenTTL: .milliseconds(1500),
-            tokenLocality: "l", config: config, indexes: indexes)
+            name: "n",
+            type: "t",
+            displayName: "dn",
+            description: "d",
+            maxTokenTTL: .milliseconds(1500),
+            tokenLocality: "l",
+            config: config,
+            indexes: indexes
+        )
     }
 
     static var accessControl: [Command] {
         let commands: [ACLCommand] = [
-            ACLCommand(tokens: [token], resetIndex: 300), ACLCommand(tokens: [token, ACLToken()], options: .login),
-            ACLCommand(options: .replication), ACLCommand(deleted: ["a", "b"]),
+            ACLCommand(tokens: [token], resetIndex: 300),
+            ACLCommand(tokens: [token, ACLToken()], options: .login),
+            ACLCommand(options: .replication),
+            ACLCommand(deleted: ["a", "b"]),
             ACLCommand(kind: .policy, policies: [policy, ACLPolicy()]),
             ACLCommand(kind: .role, roles: [role, ACLRole()]),
             ACLCommand(kind: .bindingRule, bindingRules: [bindingRule]),
-            ACLCommand(kind: .authMethod, authMethods: [authMethod]), ACLCommand(serverManagementToken: "s"),
+            ACLCommand(kind: .authMethod, authMethods: [authMethod]),
+            ACLCommand(serverManagementToken: "s"),
         ]
+
         return commands.map { .acl($0) }
     }
 
@@ -97,11 +163,17 @@ extension Samples {
         peering.peerServerAddresses = ["a1", "a2"]
         peering.manualServerAddresses = ["m"]
         peering.remoteDatacenter = "dc2"
-        (peering.createIndex, peering.modifyIndex) = (300, 7)
+        peering.createIndex = 300
+        peering.modifyIndex = 7
         return peering
     }
 
-    static let peeringSecrets = PeeringSecrets(peerID: "i", establishment: "e", pendingStream: "p", activeStream: "a")
+    static let peeringSecrets = PeeringSecrets(
+        peerID: "i",
+        establishment: "e",
+        pendingStream: "p",
+        activeStream: "a"
+    )
 
     static var trustBundle: PeeringTrustBundle {
         var bundle = PeeringTrustBundle(peerName: "n")
@@ -109,7 +181,8 @@ extension Samples {
         bundle.partition = "p"
         bundle.rootPEMs = ["r"]
         bundle.exportedPartition = "e"
-        (bundle.createIndex, bundle.modifyIndex) = (300, 7)
+        bundle.createIndex = 300
+        bundle.modifyIndex = 7
         return bundle
     }
 
@@ -118,9 +191,13 @@ extension Samples {
         let changes = kinds.map { PeeringSecretsChange(kind: $0, secrets: peeringSecrets) }
         let commands: [PeeringCommand] =
             changes.map { .writeSecrets($0) } + [
-                .write(peering, changes[0]), .write(Peering(id: "i", name: "n"), nil), .delete(name: "n"),
-                .terminate(id: "i"), .removeImports(peer: "p"),
+                .write(peering, changes[0]),
+                .write(Peering(id: "i", name: "n"), nil),
+                .delete(name: "n"),
+                .terminate(id: "i"),
+                .removeImports(peer: "p"),
             ]
+
         return commands.map { .peering($0) }
     }
 
@@ -128,60 +205,116 @@ extension Samples {
         var root = try CARoot(pem: CryptoSamples.root, provider: "consul", clusterID: "c")
         root.intermediateCerts = ["i"]
         root.rotatedOutAt = Instant(nanoseconds: 5)
-        (root.createIndex, root.modifyIndex) = (300, 7)
+        root.createIndex = 300
+        root.modifyIndex = 7
         return root
     }
 
     static let caConfiguration = CAConfiguration(
-        clusterID: "c", provider: "p", config: config, state: ["k": "v"], forceWithoutCrossSigning: true,
-        createIndex: 300, modifyIndex: 7)
+        clusterID: "c",
+        provider: "p",
+        config: config,
+        state: ["k": "v"],
+        forceWithoutCrossSigning: true,
+        createIndex: 300,
+        modifyIndex: 7
+    )
 
     static var providerState: CAProviderState {
         var state = CAProviderState(id: "i")
-        (state.privateKey, state.rootCert, state.intermediateCert) = ("k", "r", "c")
-        (state.createIndex, state.modifyIndex) = (300, 7)
+        state.privateKey = "k"
+        state.rootCert = "r"
+        state.intermediateCert = "c"
+        state.createIndex = 300
+        state.modifyIndex = 7
         return state
     }
 
     static func certificates() throws -> [Command] {
         let commands: [ConnectCommand] = [
-            .setConfiguration(caConfiguration), .setRoots([try root()], expectedIndex: 300),
-            .setProviderState(providerState), .deleteProviderState(id: "x"), .useSerial(300), .issueLeaf,
+            .setConfiguration(caConfiguration),
+            .setRoots([try root()], expectedIndex: 300),
+            .setProviderState(providerState),
+            .deleteProviderState(id: "x"),
+            .useSerial(300),
+            .issueLeaf,
         ]
+
         return [.connect(commands)]
     }
 
     static var query: PreparedQuery {
         let failover = ServiceQuery.Failover(
-            nearest: -3, datacenters: ["dc2"], targets: [ServiceQuery.Target(peer: "p", datacenter: "dc3")])
+            nearest: -3,
+            datacenters: ["dc2"],
+            targets: [ServiceQuery.Target(peer: "p", datacenter: "dc3")]
+        )
+
         let service = ServiceQuery(
-            service: "s", samenessGroup: "g", failover: failover, onlyPassing: true, ignoredCheckIDs: ["i"], near: "n",
-            tags: ["t"], nodeMeta: ["a": "b"], serviceMeta: ["c": "d"], peer: "p")
+            service: "s",
+            samenessGroup: "g",
+            failover: failover,
+            onlyPassing: true,
+            ignoredCheckIDs: ["i"],
+            near: "n",
+            tags: ["t"],
+            nodeMeta: ["a": "b"],
+            serviceMeta: ["c": "d"],
+            peer: "p"
+        )
+
         return PreparedQuery(
-            id: "11111111-2222-3333-4444-555555555555", name: "n", session: "s", token: "t",
+            id: "11111111-2222-3333-4444-555555555555",
+            name: "n",
+            session: "s",
+            token: "t",
             template: PreparedQuery.Template(
-                type: PreparedQuery.namePrefixMatch, regexp: "^(.*)$", removesEmptyTags: true), service: service,
-            dnsTTL: "10s", indexes: indexes)
+                type: PreparedQuery.namePrefixMatch,
+                regexp: "^(.*)$",
+                removesEmptyTags: true
+            ),
+            service: service,
+            dnsTTL: "10s",
+            indexes: indexes
+        )
     }
 
     static let coordinate = NodeCoordinate(
-        node: "n", segment: "s", coordinate: Coordinate(vector: [0.5, -1], error: 2, adjustment: 3, height: 4))
+        node: "n",
+        segment: "s",
+        coordinate: Coordinate(vector: [0.5, -1], error: 2, adjustment: 3, height: 4)
+    )
 
     static var federationState: FederationState {
         FederationState(
-            datacenter: "d", meshGateways: [CheckServiceNode(node: node, service: service, checks: [check])],
-            updatedAt: Instant(nanoseconds: 3), primaryModifyIndex: 9, indexes: indexes)
+            datacenter: "d",
+            meshGateways: [CheckServiceNode(node: node, service: service, checks: [check])],
+            updatedAt: Instant(nanoseconds: 3),
+            primaryModifyIndex: 9,
+            indexes: indexes
+        )
     }
 
     static let autopilot = AutopilotConfiguration(
-        cleanupDeadServers: true, lastContactThreshold: .seconds(1), maxTrailingLogs: 2, minQuorum: 3,
-        serverStabilizationTime: .seconds(4), redundancyZoneTag: "r", disableUpgradeMigration: false,
-        upgradeVersionTag: "u", createIndex: 300, modifyIndex: 7)
+        cleanupDeadServers: true,
+        lastContactThreshold: .seconds(1),
+        maxTrailingLogs: 2,
+        minQuorum: 3,
+        serverStabilizationTime: .seconds(4),
+        redundancyZoneTag: "r",
+        disableUpgradeMigration: false,
+        upgradeVersionTag: "u",
+        createIndex: 300,
+        modifyIndex: 7
+    )
 
     static var others: [Command] {
         [
-            .coordinates([coordinate]), .preparedQuery(.set(query)), .preparedQuery(.delete(id: "i")),
-            .federation([.set(federationState), .delete(id: "dc2")]), .autopilot(autopilot, isConditional: false),
+            .coordinates([coordinate]),
+            .preparedQuery(.set(query)),
+            .preparedQuery(.delete(id: "i")),
+            .federation([.set(federationState), .delete(id: "dc2")]),
+            .autopilot(autopilot, isConditional: false),
             .autopilot(autopilot, isConditional: true),
             .manualVIPs(ManualVIPsCommand(service: "s", addresses: ["1.1.1.1"])),
         ]
@@ -207,14 +340,17 @@ extension Samples {
         intention.createdAt = 1
         let source = intention.source(isLegacy: true)
         let commands = [
-            ConfigEntryCommand(.upsert, entries[0]), ConfigEntryCommand(.upsert, entries[1], isConditional: true),
+            ConfigEntryCommand(.upsert, entries[0]),
+            ConfigEntryCommand(.upsert, entries[1], isConditional: true),
             ConfigEntryCommand(.upsertWithStatus, entries[2]),
             ConfigEntryCommand(.delete, ConfigEntry(.mesh, name: "")),
         ]
+
         let intentions = [
             IntentionCommand(operation: .upsert, destination: "db", source: source),
             IntentionCommand(operation: .delete, source: source),
         ]
+
         return commands.map { .configEntry($0) } + intentions.map { .intention($0) }
     }
 }

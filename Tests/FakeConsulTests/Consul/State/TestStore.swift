@@ -7,9 +7,12 @@ struct TestStore {
     let store = StateStore()
 
     /// Sessions live on nodes: there is one, `node1`, that no index tells of.
-    init() { store.catalog.put(Node(name: "node1")) }
+    init() {
+        store.catalog.put(Node(name: "node1"))
+    }
 
-    @discardableResult func apply(_ command: Command, at index: UInt64, seconds: Int64 = 0) -> CommandResult {
+    @discardableResult
+    func apply(_ command: Command, at index: UInt64, seconds: Int64 = 0) -> CommandResult {
         store.apply(command, index: index, at: Instant(nanoseconds: seconds * 1_000_000_000))
     }
 
@@ -32,7 +35,8 @@ struct TestStore {
         }
     }
 
-    @discardableResult func apply(_ change: Change, at index: UInt64) -> CommandResult {
+    @discardableResult
+    func apply(_ change: Change, at index: UInt64) -> CommandResult {
         apply(change.command, at: index)
     }
 
@@ -40,7 +44,9 @@ struct TestStore {
         apply(.set(KVPair(key: key, value: Array(value.utf8))), at: index)
     }
 
-    func pair(_ key: KVKey) -> KVPair? { store.kv.pairs[key] }
+    func pair(_ key: KVKey) -> KVPair? {
+        store.kv.pairs[key]
+    }
 
     /// The index that a list of the prefix answers.
     func listIndex(_ prefix: KVKey) -> UInt64 {
@@ -57,7 +63,27 @@ struct TestStore {
 }
 
 extension CommandResult {
-    var isAccepted: Bool? { if case .accepted(let accepted) = self { accepted } else { nil } }
-    var refusal: String? { if case .refused(let message) = self { message } else { nil } }
-    var id: String? { if case .id(let id) = self { id } else { nil } }
+    var isAccepted: Bool? {
+        if case .accepted(let accepted) = self {
+            accepted
+        } else {
+            nil
+        }
+    }
+
+    var refusal: String? {
+        if case .refused(let message) = self {
+            message
+        } else {
+            nil
+        }
+    }
+
+    var id: String? {
+        if case .id(let id) = self {
+            id
+        } else {
+            nil
+        }
+    }
 }

@@ -29,8 +29,14 @@ struct AutoTLSTests {
         let world = try start()
         let leaf = try leaf(in: world)
         expectEqual(leaf.alternativeNames.dnsNames, ["localhost", "c1.example"])
-        expectEqual(leaf.alternativeNames.ipAddresses.map(\.description), ["127.0.0.1", "::1", "127.0.0.2"])
-        expectEqual(leaf.alternativeNames.uris.first?.hasSuffix(".consul/agent/client/dc/dc1/id/c1"), true)
+        expectEqual(
+            leaf.alternativeNames.ipAddresses.map(\.description),
+            ["127.0.0.1", "::1", "127.0.0.2"]
+        )
+        expectEqual(
+            leaf.alternativeNames.uris.first?.hasSuffix(".consul/agent/client/dc/dc1/id/c1"),
+            true
+        )
         expectEqual(leaf.authorityKeyID, try activeRoot(in: world).subjectKeyID)
         expectNil(world["s1"].autoTLSCertificate)
     }
@@ -56,7 +62,8 @@ struct AutoTLSTests {
                 + #","auto_config":{"authorization":{"enabled":true,"static":{"jwt_validation_pub_keys":[\#(key)]}}}"#,
             client:
                 #""auto_config":{"enabled":true,"intro_token":"t","server_addresses":["127.0.0.1"],"dns_sans":["a"]}"#
-                + tls)
+                + tls
+        )
         expectEqual(try leaf(in: world).alternativeNames.dnsNames, ["localhost", "a"])
     }
 

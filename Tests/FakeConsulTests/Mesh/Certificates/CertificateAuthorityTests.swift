@@ -13,6 +13,7 @@ struct CertificateAuthorityTests {
         let first = CertificateAuthority(of: leader, under: primary)
         leader.begin(first)
         expectEqual(first.phase, .initialized)
+
         let root = try require(leader.store.connect.activeRoot?.id)
         let second = CertificateAuthority(of: leader, under: primary)
         leader.begin(second)
@@ -33,14 +34,19 @@ struct CertificateAuthorityTests {
             """
             datacenter = "dc2"
             primary_datacenter = "dc1"
-            """)
+            """
+        )
+
         let authority = CertificateAuthority(of: leader, under: primary)
         leader.begin(authority)
         expectEqual(leader.logged, ["Failed to initialize Connect CA"])
+
         leader.advance(by: .seconds(1))
         expectEqual(leader.logged.count, 2)
+
         leader.advance(by: .seconds(1))
         expectEqual(leader.logged.count, 2)
+
         leader.advance(by: .seconds(1))
         expectEqual(leader.logged.count, 3)
     }
@@ -52,16 +58,21 @@ struct CertificateAuthorityTests {
         let current = try require(leader.store.connect.configuration)
         var next = current
         next.config = .canonicalObject([
-            (name: "IntermediateCertTTL", value: .string("8760h")), (name: "PrivateKeyBits", value: .number("384")),
+            (name: "IntermediateCertTTL", value: .string("8760h")),
+            (name: "PrivateKeyBits", value: .number("384")),
             (name: "PrivateKeyType", value: .string("ec")),
         ])
+
         let steps = try authority.prepareUpdate(to: next, from: current)
         expectEqual(authority.phase, .reconfiguring)
+
         leader.propose(.connect(steps))
         authority.finishUpdate(isAccepted: true, before: .initialized)
         expectEqual(leader.store.connect.roots.count, 2)
+
         leader.advance(by: .seconds(6 * 86_400))
         expectEqual(leader.store.connect.roots.count, 2)
+
         leader.advance(by: .seconds(86_400))
         expectEqual(leader.store.connect.roots.count, 1)
     }

@@ -8,7 +8,9 @@ import Testing
 struct ConnectCAEndpointTests {
     private let world: TestWorld
 
-    init() throws { world = try TestWorld() }
+    init() throws {
+        world = try TestWorld()
+    }
 
     private func roots() throws -> JSONValue {
         try require(JSONValue.reading(world.send("GET", "/v1/connect/ca/roots").body))
@@ -18,15 +20,18 @@ struct ConnectCAEndpointTests {
         let answer = world.send("GET", "/v1/connect/ca/roots")
         expectEqual(answer.status, .ok)
         expectEqual(answer.headers[.consulKnownLeader], "true")
+
         let roots = try roots()
         let root = try require(roots["Roots"]?.elements.first)
         expectEqual(roots["ActiveRootID"], root["ID"])
+
         let domain = roots["TrustDomain"]?.text ?? ""
         expect(domain, hasSuffix: ".consul")
         expectEqual(root["Name"]?.text, "Consul CA Primary Cert")
         expectEqual(root["IntermediateCerts"], .null)
         expectEqual(root["Active"], .bool(true))
         expectEqual(root["PrivateKeyBits"]?.integer, 256)
+
         let certificate = try Certificate(pem: root["RootCert"]?.text ?? "")
         expectEqual(root["SigningKeyID"]?.text, CARoot.colonHex(certificate.subjectKeyID))
         expectEqual(certificate.alternativeNames.uris, ["spiffe://\(roots["TrustDomain"]?.text ?? "")"])
@@ -40,7 +45,9 @@ struct ConnectCAEndpointTests {
         expect(refused == (400, "The 'pem' query parameter must be a boolean value"))
     }
 
-    @Test func sameSeed_makesTheSameRoot() throws { try expectEqual(roots(), try ConnectCAEndpointTests().roots()) }
+    @Test func sameSeed_makesTheSameRoot() throws {
+        try expectEqual(roots(), try ConnectCAEndpointTests().roots())
+    }
 
     @Test func configuration_isConsulsOwn() {
         let answer = world.send("GET", "/v1/connect/ca/configuration")
@@ -56,19 +63,25 @@ struct ConnectCAEndpointTests {
         let index = try require(world.index("/v1/connect/ca/roots"))
         let waiting = world.submit("GET", "/v1/connect/ca/roots?index=\(index)")
         let put = world.text(
-            "PUT", "/v1/connect/ca/configuration",
-            #"{"Provider":"consul","Config":{"LeafCertTTL":"72h","IntermediateCertTTL":"8760h","PrivateKeyBits":384}}"#)
+            "PUT",
+            "/v1/connect/ca/configuration",
+            #"{"Provider":"consul","Config":{"LeafCertTTL":"72h","IntermediateCertTTL":"8760h","PrivateKeyBits":384}}"#
+        )
         expect(put == (200, ""))
         expect(!world.isWaiting(waiting))
+
         let after = try roots()
         expectEqual(after["Roots"]?.elements.count, 2)
+
         let active = try require(after["Roots"]?.elements.first { $0["Active"] == .bool(true) })
         expectNotEqual(active["ID"], before["ID"])
         expectEqual(active["PrivateKeyBits"]?.integer, 384)
+
         let bridge = try Certificate(pem: active["IntermediateCerts"]?.elements.first?.text ?? "")
         let old = try Certificate(pem: before["RootCert"]?.text ?? "")
         expect(bridge.isSigned(by: old.publicKey))
         expectEqual(bridge.subject, (try Certificate(pem: active["RootCert"]?.text ?? "")).subject)
+
         // Twice a leaf's lifetime after that nobody needs the old root.
         world.advance(by: .seconds(144 * 3600 + 3600))
         try expectEqual(roots()["Roots"]?.elements.count, 1)
@@ -87,7 +100,8 @@ struct ConnectCAEndpointTests {
         (
             #"{"Provider":"consul","Config":{"LeafCertTTL":"1m"}}"#,
             "error configuring provider: leaf cert TTL must be greater or equal than 1h0m0s"
-        ), (#"{"Provider":"x"}"#, #"could not initialize provider: unknown CA provider "x""#),
+        ),
+        (#"{"Provider":"x"}"#, #"could not initialize provider: unknown CA provider "x""#),
         (
             #"{"Provider":"vault","Config":{}}"#,
             "error configuring provider: must provide a Vault token or configure a Vault auth method"
@@ -97,7 +111,8 @@ struct ConnectCAEndpointTests {
             "error generating CA root certificate: error generating CA: error parsing private key \"x\": "
                 + "no PEM-encoded data found"
         ),
-    ]) func whatMakesNoSense_isRefused(_ body: String, _ message: String) throws {
+    ])
+    func whatMakesNoSense_isRefused(_ body: String, _ message: String) throws {
         let before = try roots()
         expect(world.text("PUT", "/v1/connect/ca/configuration", body) == (500, message))
         try expectEqual(roots(), before)
@@ -108,8 +123,10 @@ struct ConnectCAEndpointTests {
         let state = #"{"Provider":"consul","State":{"a":"b"}}"#
         expect(
             world.text("PUT", "/v1/connect/ca/configuration", state) == (
-                400, "Provider State is read-only. It must be omitted or identical to the current value"
-            ))
+                400,
+                "Provider State is read-only. It must be omitted or identical to the current value"
+            )
+        )
     }
 
     @Test func withoutConnect_allIsRefused() throws {

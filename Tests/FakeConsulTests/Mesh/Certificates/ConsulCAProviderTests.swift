@@ -13,7 +13,11 @@ struct ConsulCAProviderTests {
 
     init() throws {
         provider = ConsulCAProvider(
-            settings: try CAProviderSettings.forConsul(.object([])), clusterID: clusterID, isPrimary: true)
+            settings: try CAProviderSettings.forConsul(.object([])),
+            clusterID: clusterID,
+            isPrimary: true
+        )
+
         var random = SeededRandom(seed: 1)
         state = try provider.generateRoot(CAProviderState(id: provider.id), serial: 7, at: now, &random)
     }
@@ -32,6 +36,7 @@ struct ConsulCAProviderTests {
         expectEqual(root.subjectKeyID, SHA256.hash(root.publicKey.info))
         expectEqual(root.authorityKeyID, root.subjectKeyID)
         expectEqual(root.keyUsage, [.certificateSigning, .listSigning, .digitalSignature])
+
         let told = try CARoot(pem: state.rootCert, provider: "consul", clusterID: clusterID)
         expectEqual(told.name, "Consul CA Primary Cert")
         expectEqual(told.id.utf8.count, 59)
@@ -42,7 +47,11 @@ struct ConsulCAProviderTests {
     @Test func leaf_isSignedForTheRequestsKey() throws {
         let key = PrivateKey.ec(.p256, scalar: [UInt8](repeating: 1, count: 32))
         let uri = "spiffe://\(clusterID).consul/ns/default/dc/dc1/svc/web"
-        let request = try CertificateRequest(key: key, names: AlternativeNames(dnsNames: ["a.b"], uris: [uri]))
+        let request = try CertificateRequest(
+            key: key,
+            names: AlternativeNames(dnsNames: ["a.b"], uris: [uri])
+        )
+
         let leaf = try provider.sign(request, uris: [uri], by: state, serial: 8, at: now)
         let root = try Certificate(pem: state.rootCert)
         expect(leaf.isSigned(by: root.publicKey))
@@ -58,8 +67,11 @@ struct ConsulCAProviderTests {
     @Test func newRoot_isTrustedThroughTheOldOne() throws {
         let other = ConsulCAProvider(
             settings: try CAProviderSettings.forConsul(JSONValue.reading(Array(#"{"PrivateKeyBits":384}"#.utf8))),
-            clusterID: clusterID, isPrimary: true)
+            clusterID: clusterID,
+            isPrimary: true
+        )
         expectNotEqual(other.id, provider.id)
+
         var random = SeededRandom(seed: 2)
         let next = try other.generateRoot(CAProviderState(id: other.id), serial: 9, at: now, &random)
         let newRoot = try Certificate(pem: next.rootCert)
@@ -75,15 +87,23 @@ struct ConsulCAProviderTests {
     }
 
     @Test func secondary_getsAnIntermediateWithoutAuthoritiesBelow() throws {
-        let secondary = ConsulCAProvider(settings: provider.settings, clusterID: clusterID, isPrimary: false)
+        let secondary = ConsulCAProvider(
+            settings: provider.settings,
+            clusterID: clusterID,
+            isPrimary: false
+        )
+
         var random = SeededRandom(seed: 4)
         let (asking, request) = try secondary.intermediateRequest(CAProviderState(id: secondary.id), &random)
         expect(request.isSigned)
+
         let signed = try provider.signIntermediate(request, by: state, serial: 11, at: now)
         expect(signed.isAuthority)
         expectEqual(signed.pathLength, 0)
+
         let ready = try secondary.settingIntermediate(signed.pem, root: state.rootCert, of: asking)
         expectEqual(ready.intermediateCert, signed.pem)
+
         let other = try Certificate(pem: CryptoSamples.root)
         #expect(throws: CryptoError.self) {
             try secondary.settingIntermediate(other.pem, root: state.rootCert, of: asking)
@@ -95,11 +115,15 @@ struct ConsulCAProviderTests {
 
     @Test func foreignRequest_isRefused() throws {
         let key = PrivateKey.ec(.p256, scalar: [UInt8](repeating: 1, count: 32))
-        let request = try CertificateRequest(key: key, names: AlternativeNames(uris: ["spiffe://other.consul"]))
+        let request = try CertificateRequest(
+            key: key,
+            names: AlternativeNames(uris: ["spiffe://other.consul"])
+        )
         #expect(
             throws: CryptoError(
                 "incoming CSR domain \"spiffe://other.consul\" is not valid for our domain "
-                    + "\"spiffe://\(clusterID).consul\"")
+                    + "\"spiffe://\(clusterID).consul\""
+            )
         ) { try provider.signIntermediate(request, by: state, serial: 1, at: now) }
         #expect(throws: CryptoError("provider not initialized")) {
             try provider.sign(request, uris: [], by: CAProviderState(id: "x"), serial: 1, at: now)

@@ -9,14 +9,18 @@ struct LeafEndpointTests {
     private let world: TestWorld
     private let path = "/v1/agent/connect/ca/leaf/web"
 
-    init() throws { world = try TestWorld() }
+    init() throws {
+        world = try TestWorld()
+    }
 
     private func leaf(_ response: Response) throws -> JSONValue {
         expectEqual(response.status, .ok)
         return try require(JSONValue.reading(response.body))
     }
 
-    private func index(of leaf: JSONValue) -> String { String(leaf["ModifyIndex"]?.integer ?? 0) }
+    private func index(of leaf: JSONValue) -> String {
+        String(leaf["ModifyIndex"]?.integer ?? 0)
+    }
 
     @Test func roots_areThoseOfTheServers() {
         let answer = world.send("GET", "/v1/agent/connect/ca/roots")
@@ -31,12 +35,18 @@ struct LeafEndpointTests {
         expectEqual(answer.headers[.cache], "MISS")
         expectEqual(answer.headers[.consulIndex], index(of: leaf))
         expectEqual(leaf["Service"]?.text, "web")
+
         let certificate = try Certificate(pem: leaf["CertPEM"]?.text ?? "")
         let root = try Certificate(
-            pem: String(decoding: world.send("GET", "/v1/connect/ca/roots?pem=1").body, as: UTF8.self))
+            pem: String(decoding: world.send("GET", "/v1/connect/ca/roots?pem=1").body, as: UTF8.self)
+        )
         expect(certificate.isSigned(by: root.publicKey))
-        expectEqual(certificate.publicKey, (try PrivateKey(pem: leaf["PrivateKeyPEM"]?.text ?? "")).publicKey)
+        expectEqual(
+            certificate.publicKey,
+            (try PrivateKey(pem: leaf["PrivateKeyPEM"]?.text ?? "")).publicKey
+        )
         expectEqual(certificate.alternativeNames.uris, [leaf["ServiceURI"]?.text ?? ""])
+
         let uri = leaf["ServiceURI"]?.text ?? ""
         expect(uri, hasSuffix: "/ns/default/dc/dc1/svc/web")
         expectEqual(leaf["SerialNumber"]?.text, CARoot.colonHex(certificate.serialNumber))
@@ -55,12 +65,16 @@ struct LeafEndpointTests {
         let index = index(of: first)
         var renewed: JSONValue?
         let start = world.now
+
         while renewed == nil, world.now - start < .seconds(72 * 3600) {
             let id = world.submit("GET", "\(path)?index=\(index)&wait=600s")
             let (answer, _) = try require(world.answer(to: id, within: .seconds(700)))
             let found = try leaf(answer)
-            if self.index(of: found) != index { renewed = found }
+            if self.index(of: found) != index {
+                renewed = found
+            }
         }
+
         let passed = world.now - start
         expect(renewed != nil)
         expectGreaterThan(passed, .seconds(72 * 3600 * 6 / 10) - .seconds(120))
@@ -75,12 +89,15 @@ struct LeafEndpointTests {
         let start = world.now
         let (answer, at) = try require(world.answer(to: id, within: .seconds(60)))
         expectAtMost(at - start, .seconds(30))
+
         let second = try leaf(answer)
         expectNotEqual(second["ModifyIndex"], first["ModifyIndex"])
+
         // The leaf, and the new root as the old one signed it.
         let chain = PEMBlock.blocks(in: second["CertPEM"]?.text ?? "")
         try require(chain.count == 2)
-        let (certificate, bridge) = (try Certificate(der: chain[0].bytes), try Certificate(der: chain[1].bytes))
+        let certificate = try Certificate(der: chain[0].bytes)
+        let bridge = try Certificate(der: chain[1].bytes)
         expect(certificate.isSigned(by: bridge.publicKey))
     }
 
@@ -105,7 +122,9 @@ struct LeafEndpointTests {
     @Test func withoutAService_isRefused() {
         expect(
             world.text("GET", "/v1/agent/connect/ca/leaf/") == (
-                500, "URI must be either service, agent, server, or kind"
-            ))
+                500,
+                "URI must be either service, agent, server, or kind"
+            )
+        )
     }
 }

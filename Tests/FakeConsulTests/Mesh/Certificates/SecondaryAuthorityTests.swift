@@ -29,6 +29,7 @@ struct SecondaryAuthorityTests {
         let chain = try PEMBlock.blocks(in: leaf).map { try Certificate(der: $0.bytes) }
         let root = try Certificate(pem: try active("dc1")["RootCert"]?.text ?? "")
         expectAtLeast(chain.count, 2)
+
         let issuer = try require(chain.dropFirst().first { chain[0].isSigned(by: $0.publicKey) })
         expect(issuer.isAuthority)
         expectEqual(issuer.pathLength, 0)
@@ -37,11 +38,13 @@ struct SecondaryAuthorityTests {
     }
 
     @Test func secondaryLeaf_isTrustedByThePrimarysRoot() throws {
-        let (first, second) = (try active("dc1"), try active("dc2"))
+        let first = try active("dc1")
+        let second = try active("dc2")
         expectEqual(first["ID"], second["ID"])
         try expectEqual(
             json("/v1/connect/ca/roots", at: "dc1")["TrustDomain"],
-            json("/v1/connect/ca/roots", at: "dc2")["TrustDomain"])
+            json("/v1/connect/ca/roots", at: "dc2")["TrustDomain"]
+        )
         expectEqual(second["IntermediateCerts"]?.elements.count, 1)
         expectNotEqual(first["SigningKeyID"], second["SigningKeyID"])
         try expectTrustedLeaf()
@@ -52,6 +55,7 @@ struct SecondaryAuthorityTests {
         let leader = world.cluster.leader(of: "dc1")?.name ?? ""
         let body = #"{"Provider":"consul","Config":{"PrivateKeyBits":384}}"#
         expectEqual(world.send("PUT", "/v1/connect/ca/configuration", body, at: leader)?.status, 200)
+
         world.advance(by: .seconds(30))
         let after = try active("dc2")
         expectNotEqual(after["ID"], before["ID"])

@@ -14,7 +14,8 @@ struct FederationExchangeTests {
             """
             datacenter = "dc2"
             primary_datacenter = "dc1"
-            """)
+            """
+        )
     }
 
     @Test func ownGateways_areWrittenInThePrimary_andAgainAfterAFailure() {
@@ -23,6 +24,7 @@ struct FederationExchangeTests {
         let duty = FederationExchange(of: leader, with: primary)
         leader.begin(duty)
         expect(primary.written.isEmpty)
+
         primary.refusal = nil
         leader.advance(by: .seconds(60))
         expectEqual(primary.written.map(\.datacenter), ["dc2"])
@@ -30,10 +32,12 @@ struct FederationExchangeTests {
 
     @Test func otherDatacenters_areCopiedFromThePrimary() {
         var state = FederationState()
-        (state.datacenter, state.primaryModifyIndex) = ("dc3", 4)
+        state.datacenter = "dc3"
+        state.primaryModifyIndex = 4
         primary.federationStates = .success([state])
         leader.begin(FederationExchange(of: leader, with: primary))
         expect(leader.store.federationStates["dc3"] != nil)
+
         primary.federationStates = .success([])
         leader.primaryApplies(.federation([]))
         expectNil(leader.store.federationStates["dc3"])

@@ -12,6 +12,7 @@ struct FederationStateEndpointTests {
         expect(list, contains: "\"Datacenter\": \"dc1\"")
         expect(!list.contains("MeshGateways"))
         expectEqual(world.text("GET", "/v1/internal/federation-states/mesh-gateways").text, "{}")
+
         let service = #"{"Service":"gw","Kind":"mesh-gateway","Port":8443}"#
         let body = #"{"Node":"n","Address":"10.0.0.1","Service":\#(service)}"#
         let before = world.index("/v1/internal/federation-states") ?? 0
@@ -19,6 +20,7 @@ struct FederationStateEndpointTests {
         let gateways = (try? world.json("/v1/internal/federation-states/mesh-gateways"))
         expectEqual(gateways?["dc1"]?.elements.first?["Node"]?["Node"]?.text, "n")
         expectGreaterThan(world.index("/v1/internal/federation-states") ?? 0, before)
+
         // What is no change is no entry.
         let after = world.index("/v1/internal/federation-states")
         world.write("/v1/catalog/register", #"{"Node":"m","Address":"10.0.0.2"}"#)
@@ -30,6 +32,7 @@ struct FederationStateEndpointTests {
         let known = (try? world.json("/v1/internal/federation-state/dc1"))
         expectEqual(known?["State"]?["Datacenter"]?.text, "dc1")
         expectEqual(known?["KnownLeader"]?.canonical, "true")
+
         let unknown = world.send("GET", "/v1/internal/federation-state/dc9")
         expectEqual(unknown.status.code, 404)
         expectNil(unknown.headers[.consulIndex])
@@ -40,7 +43,12 @@ struct FederationStateEndpointTests {
     @Test func secondaryDatacenters_writeInThePrimary_andCopyFromIt() throws {
         let server = #""server":true,"bootstrap_expect":1,"primary_datacenter":"dc1""#
         let harness = TestWorld(
-            try .deployed([("s0", server + #","datacenter":"dc1""#), ("s1", server + #","datacenter":"dc2""#)]))
+            try .deployed([
+                ("s0", server + #","datacenter":"dc1""#),
+                ("s1", server + #","datacenter":"dc2""#),
+            ])
+        )
+
         harness.advance(by: .seconds(200))
         for name in ["s0", "s1"] {
             let states = harness.send("GET", "/v1/internal/federation-states", at: name)?.text ?? ""

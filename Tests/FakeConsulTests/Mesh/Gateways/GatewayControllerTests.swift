@@ -8,11 +8,17 @@ import Testing
 struct GatewayControllerTests {
     let world: TestWorld
 
-    init() throws { world = try TestWorld() }
+    init() throws {
+        world = try TestWorld()
+    }
 
-    private func put(_ body: String) { world.write("/v1/config", body) }
+    private func put(_ body: String) {
+        world.write("/v1/config", body)
+    }
 
-    private func get(_ path: String) throws -> JSONValue { try world.json("/v1/config/" + path) }
+    private func get(_ path: String) throws -> JSONValue {
+        try world.json("/v1/config/" + path)
+    }
 
     private func conditions(_ path: String) throws -> [String] {
         try get(path)["Status"]?["Conditions"]?.elements.map {
@@ -31,12 +37,19 @@ struct GatewayControllerTests {
 
     @Test func routesWithoutTheirGateway_saySo() throws {
         put(#"{"Kind":"tcp-route","Name":"t","Parents":[{"Name":"gw"}],"Services":[{"Name":"web"}]}"#)
-        try expectEqual(conditions("tcp-route/t"), ["Accepted True Accepted", "Bound False GatewayNotFound"])
+        try expectEqual(
+            conditions("tcp-route/t"),
+            ["Accepted True Accepted", "Bound False GatewayNotFound"]
+        )
+
         put(#"{"Kind":"api-gateway","Name":"gw","Listeners":[{"Name":"l","Port":80,"Protocol":"tcp"}]}"#)
         try expectEqual(conditions("tcp-route/t"), ["Accepted True Accepted", "Bound True Bound"])
         expectEqual(world.text("DELETE", "/v1/config/api-gateway/gw").status, 200)
         expectEqual(world.text("GET", "/v1/config/bound-api-gateway/gw").status, 404)
-        try expectEqual(conditions("tcp-route/t"), ["Accepted True Accepted", "Bound False GatewayNotFound"])
+        try expectEqual(
+            conditions("tcp-route/t"),
+            ["Accepted True Accepted", "Bound False GatewayNotFound"]
+        )
     }
 
     @Test func secondRouteOfAPlainListener_isAConflict() throws {
@@ -52,7 +65,10 @@ struct GatewayControllerTests {
         let parents = #"[{"Name":"gw"},{"Name":"gw","SectionName":"l"}]"#
         put(#"{"Kind":"tcp-route","Name":"t","Parents":\#(parents),"Services":[{"Name":"web"}]}"#)
         try expect(conditions("api-gateway/gw"), contains: "Conflicted False NoConflict")
-        try expectEqual(get("bound-api-gateway/gw")["Listeners"]?.elements.first?["Routes"]?.elements.count, 1)
+        try expectEqual(
+            get("bound-api-gateway/gw")["Listeners"]?.elements.first?["Routes"]?.elements.count,
+            1
+        )
     }
 
     @Test func missingCertificates_makeTheGatewayInvalid() throws {
@@ -62,9 +78,11 @@ struct GatewayControllerTests {
         try expectEqual(
             conditions("api-gateway/gw"),
             [
-                "Accepted False InvalidCertificates", "Conflicted False NoConflict",
+                "Accepted False InvalidCertificates",
+                "Conflicted False NoConflict",
                 "ResolvedRefs False InvalidCertificateRef",
-            ])
+            ]
+        )
     }
 
     @Test func routesFollowTheProtocolOfTheirServices() throws {
@@ -76,7 +94,8 @@ struct GatewayControllerTests {
 
     @Test func entriesOfTheConfiguration_areWrittenByTheFirstLeader() throws {
         let world = try TestWorld(
-            json: #"{"config_entries":{"bootstrap":[{"kind":"service-defaults","name":"a","protocol":"HTTP"}]}}"#)
+            json: #"{"config_entries":{"bootstrap":[{"kind":"service-defaults","name":"a","protocol":"HTTP"}]}}"#
+        )
         try expectEqual(world.json("/v1/config/service-defaults/a")["Protocol"]?.text, "http")
     }
 }

@@ -8,7 +8,9 @@ import Testing
 struct VirtualIPEndpointTests {
     let world: TestWorld
 
-    init() throws { world = try TestWorld() }
+    init() throws {
+        world = try TestWorld()
+    }
 
     private func assign(_ body: String) -> (status: Int, text: String) {
         let answer = world.text("PUT", "/v1/internal/service-virtual-ip", body)
@@ -25,17 +27,27 @@ struct VirtualIPEndpointTests {
         registerNative("b")
         expectEqual(
             assign(#"{"Service":"a","ManualVIPs":["10.0.0.1","10.0.0.2"]}"#).text,
-            #"{"Found":true,"UnassignedFrom":null}"#)
+            #"{"Found":true,"UnassignedFrom":null}"#
+        )
         expectEqual(
             assign(#"{"Service":"b","ManualVIPs":["10.0.0.1"]}"#).text,
-            #"{"Found":true,"UnassignedFrom":[{"ServiceName":{"Name":"a"},"Peer":""}]}"#)
+            #"{"Found":true,"UnassignedFrom":[{"ServiceName":{"Name":"a"},"Peer":""}]}"#
+        )
+
         let store = world.world.cluster.agents[0].server?.store
         expectEqual(store?.catalog.mesh.manualVIPs.addresses(of: "a"), ["10.0.0.2"])
     }
 
     @Test func request_isRefused() {
-        expectEqual(assign(#"{"Service":"a","ManualVIPs":["x"]}"#).text, #""<nil>"isnotavalidIPv4address"#)
-        expectEqual(assign(#"{"Service":"a","ManualVIPs":["::1"]}"#).text, #""::1"isnotavalidIPv4address"#)
+        expectEqual(
+            assign(#"{"Service":"a","ManualVIPs":["x"]}"#).text,
+            #""<nil>"isnotavalidIPv4address"#
+        )
+        expectEqual(
+            assign(#"{"Service":"a","ManualVIPs":["::1"]}"#).text,
+            #""::1"isnotavalidIPv4address"#
+        )
+
         let nine = (1...9).map { "\"10.0.0.\($0)\"" }.joined(separator: ",")
         expectEqual(assign(#"{"Service":"a","ManualVIPs":[\#(nine)]}"#).status, 500)
     }

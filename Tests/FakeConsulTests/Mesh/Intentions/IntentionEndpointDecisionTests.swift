@@ -8,7 +8,9 @@ import Testing
 struct IntentionEndpointDecisionTests {
     let world: TestWorld
 
-    init() throws { world = try TestWorld() }
+    init() throws {
+        world = try TestWorld()
+    }
 
     private func authorize(_ uri: String, target: String = "db") -> (status: Int, text: String) {
         let body = #"{"Target":"\#(target)","ClientCertURI":"\#(uri)","ClientCertSerial":"1"}"#
@@ -23,8 +25,12 @@ struct IntentionEndpointDecisionTests {
         expectEqual(
             answer.text,
             #"{"Authorized": false,"Reason": "Matched L4 intention: default/web =\u003e default/db "#
-                + #"(Precedence: 9, Action: DENY)"}"#)
-        expect(authorize("spiffe://x/ns/default/dc/dc1/svc/api").text, contains: "Default behavior configured by ACLs")
+                + #"(Precedence: 9, Action: DENY)"}"#
+        )
+        expect(
+            authorize("spiffe://x/ns/default/dc/dc1/svc/api").text,
+            contains: "Default behavior configured by ACLs"
+        )
     }
 
     @Test(arguments: [
@@ -32,7 +38,8 @@ struct IntentionEndpointDecisionTests {
         ("spiffe://x/ns/default/dc/dc1", "ClientCertURI not a valid Connect identifier"),
         ("spiffe://x.consul", "ClientCertURI not a valid Service identifier"),
         ("spiffe://x/agent/client/dc/dc1/id/n", "ClientCertURI not a valid Service identifier"),
-    ]) func uri_isRefused(_ uri: String, _ message: String) {
+    ])
+    func uri_isRefused(_ uri: String, _ message: String) {
         let answer = authorize(uri)
         expectEqual(answer.status, 400)
         expectEqual(answer.text, message)

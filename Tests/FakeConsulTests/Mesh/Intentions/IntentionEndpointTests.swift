@@ -9,11 +9,17 @@ import Testing
 struct IntentionEndpointTests {
     let world: TestWorld
 
-    init() throws { world = try TestWorld() }
+    init() throws {
+        world = try TestWorld()
+    }
 
     private let path = "/v1/connect/intentions"
 
-    private func put(_ source: String, _ destination: String, _ body: String) -> (status: Int, text: String) {
+    private func put(
+        _ source: String,
+        _ destination: String,
+        _ body: String
+    ) -> (status: Int, text: String) {
         world.text("PUT", "\(path)/exact?source=\(source)&destination=\(destination)", body)
     }
 
@@ -23,15 +29,23 @@ struct IntentionEndpointTests {
     }
 
     private func check(_ source: String, _ destination: String) -> String {
-        world.text("GET", "\(path)/check?source=\(source)&destination=\(destination)").text.filter { !$0.isWhitespace }
+        world.text(
+            "GET",
+            "\(path)/check?source=\(source)&destination=\(destination)"
+        ).text
+            .filter { !$0.isWhitespace }
     }
 
     @Test func list_isInTheOrderOfPrecedence() throws {
         for (source, destination) in [("*", "*"), ("a", "*"), ("*", "db"), ("b", "db"), ("a", "db")] {
             expectEqual(put(source, destination, #"{"Action":"allow"}"#).status, 200)
         }
+
         let found = try world.json(path).elements.map { intention in
-            [intention["SourceName"]?.text ?? "", intention["DestinationName"]?.text ?? ""].joined(separator: ">")
+            [
+                intention["SourceName"]?.text ?? "",
+                intention["DestinationName"]?.text ?? "",
+            ].joined(separator: ">")
         }
         expectEqual(found, ["a>db", "b>db", "*>db", "a>*", "*>*"])
         try expectEqual(world.json(path).elements.map { $0["Precedence"]?.integer }, [9, 9, 8, 6, 5])
@@ -85,10 +99,12 @@ struct IntentionEndpointTests {
         (
             "/check?source=x/a&destination=b",
             #"Invalid source namespace "x": Namespaces is a Consul Enterprise feature"#
-        ), ("/exact?source=a", "required query parameter 'destination' not set"),
+        ),
+        ("/exact?source=a", "required query parameter 'destination' not set"),
         ("/exact?source=&destination=b", "1 error occurred:\n\t* SourceName is missing\n\n"),
         ("/exact?source=x/a&destination=b", #"Invalid SourceNS "x": Namespaces is a Consul Enterprise feature"#),
-    ]) func read_isRefused(_ target: String, _ message: String) {
+    ])
+    func read_isRefused(_ target: String, _ message: String) {
         let answer = world.text("GET", path + target)
         expectEqual(answer.status, 500)
         expectEqual(answer.text, message)
@@ -100,28 +116,43 @@ struct IntentionEndpointTests {
         expectEqual(answer.text, "failed config entry lookup: index error: UUID must be 36 characters")
         expectEqual(
             world.text("DELETE", path + "/short").text,
-            "Intention lookup failed: failed config entry lookup: index error: UUID must be 36 characters")
+            "Intention lookup failed: failed config entry lookup: index error: UUID must be 36 characters"
+        )
+
         let unknown = "11111111-2222-3333-4444-555555555555"
         expectEqual(world.text("GET", "\(path)/\(unknown)").status, 404)
         expectEqual(
-            world.text("PUT", "\(path)/\(unknown)", "{}").text, "Cannot modify non-existent intention: '\(unknown)'")
+            world.text("PUT", "\(path)/\(unknown)", "{}").text,
+            "Cannot modify non-existent intention: '\(unknown)'"
+        )
     }
 
     @Test func legacyIntention_isUpdatedAndDeleted() throws {
         let id = create(#"{"SourceName":"web","DestinationName":"db","Action":"allow","Meta":{"a":"b"}}"#)
         world.advance(by: .seconds(5))
         let answer = world.text(
-            "PUT", "\(path)/\(id)", #"{"SourceName":"web","DestinationName":"db","Action":"deny","Description":"d"}"#)
+            "PUT",
+            "\(path)/\(id)",
+            #"{"SourceName":"web","DestinationName":"db","Action":"deny","Description":"d"}"#
+        )
         expectEqual(answer.status, 200)
         expect(answer.text.contains(id))
+
         let found = try world.json("\(path)/\(id)")
         expectEqual(found["Action"]?.text, "deny")
         expectEqual(found["Description"]?.text, "d")
         expectNil(found["Meta"])
         expectNotEqual(found["CreatedAt"]?.text, found["UpdatedAt"]?.text)
+
         let moved = world.text(
-            "PUT", "\(path)/\(id)", #"{"SourceName":"web","DestinationName":"other","Action":"deny"}"#)
-        expectEqual(moved.text, "Cannot modify Destination partition/namespace/name for an intention once it exists.")
+            "PUT",
+            "\(path)/\(id)",
+            #"{"SourceName":"web","DestinationName":"other","Action":"deny"}"#
+        )
+        expectEqual(
+            moved.text,
+            "Cannot modify Destination partition/namespace/name for an intention once it exists."
+        )
         expect(world.text("DELETE", "\(path)/\(id)").text, hasPrefix: "true")
         try expect(world.json(path).elements.isEmpty)
     }
@@ -133,27 +164,47 @@ struct IntentionEndpointTests {
         expectEqual(
             world.text("POST", path, #"{"SourceName":"w*","DestinationName":"db"}"#).text,
             "2 errors occurred:\n\t* SourceName: wildcard character '*' cannot be used with partial values\n\t"
-                + "* Action must be set to 'allow' or 'deny'\n\n")
+                + "* Action must be set to 'allow' or 'deny'\n\n"
+        )
         expectEqual(put("api", "db", #"{"Action":"allow"}"#).status, 200)
         expectEqual(
             world.text("POST", path, #"{"SourceName":"x","DestinationName":"db","Action":"allow"}"#).text,
             "cannot use legacy intention API to edit intentions with a destination of \"db\" after editing them "
-                + "via a service-intentions config entry")
-        let partition = world.text("POST", path, #"{"SourceName":"x","DestinationName":"d","SourcePartition":"p"}"#)
+                + "via a service-intentions config entry"
+        )
+
+        let partition = world.text(
+            "POST",
+            path,
+            #"{"SourceName":"x","DestinationName":"d","SourcePartition":"p"}"#
+        )
         expectEqual(partition.status, 400)
         expectEqual(partition.text, "Cannot specify a source partition with this endpoint")
-        let namespace = world.text("POST", path, #"{"SourceName":"x","DestinationName":"d","SourceNS":"p"}"#)
+
+        let namespace = world.text(
+            "POST",
+            path,
+            #"{"SourceName":"x","DestinationName":"d","SourceNS":"p"}"#
+        )
         expectEqual(namespace.status, 400)
         expectEqual(namespace.text, "Invalid SourceNS(p): Namespaces is a Consul Enterprise feature")
         expectEqual(world.text("POST", path, "").text, "Failed to decode request body: EOF")
     }
 
     @Test func exactWrites_areRefused() {
-        expectEqual(put("web", "db", #"{"Action":"maybe"}"#).text, "Sources[0].Action must be set to 'allow' or 'deny'")
-        expectEqual(put("web", "db", #"{"Action":"allow","Meta":{"a":"b"}}"#).text, "Meta must not be specified")
+        expectEqual(
+            put("web", "db", #"{"Action":"maybe"}"#).text,
+            "Sources[0].Action must be set to 'allow' or 'deny'"
+        )
+        expectEqual(
+            put("web", "db", #"{"Action":"allow","Meta":{"a":"b"}}"#).text,
+            "Meta must not be specified"
+        )
         expectEqual(
             put("web", "db", #"{"Action":"allow","SourcePeer":"p"}"#).text,
-            "SourcePeer field is not supported on this endpoint. Use config entries instead")
+            "SourcePeer field is not supported on this endpoint. Use config entries instead"
+        )
+
         let unknown = put("web", "db", #"{"Foo":1}"#)
         expectEqual(unknown.status, 400)
         expectEqual(unknown.text, #"Request decode failed: json: unknown field "Foo""#)
@@ -170,7 +221,11 @@ struct IntentionEndpointTests {
 
     @Test func withoutConnect_allIsRefused() throws {
         let world = try TestWorld(json: #"{"connect":{"enabled":false}}"#)
-        for (method, target) in [("GET", path), ("GET", "\(path)/check?source=a&destination=b"), ("POST", path)] {
+        for (method, target) in [
+            ("GET", path),
+            ("GET", "\(path)/check?source=a&destination=b"),
+            ("POST", path),
+        ] {
             let answer = world.text(method, target, method == "POST" ? "{}" : "")
             expectEqual(answer.status, 500)
             expectEqual(answer.text, "Connect must be enabled in order to use this endpoint")

@@ -11,22 +11,36 @@ struct ExportedServicesEndpointTests {
     init() throws {
         world = try TestWorld(json: #"{"simulation":{"consul_version":"2.0"}}"#)
         for name in ["web", "api"] {
-            world.write("/v1/catalog/register", #"{"Node":"n","Address":"a","Service":{"Service":"\#(name)"}}"#)
+            world.write(
+                "/v1/catalog/register",
+                #"{"Node":"n","Address":"a","Service":{"Service":"\#(name)"}}"#
+            )
         }
     }
 
     /// The answer with its members sorted by name.
-    private func list(_ name: String) throws -> String { try world.json("/v1/\(name)-services").shown }
+    private func list(_ name: String) throws -> String {
+        try world.json("/v1/\(name)-services").shown
+    }
 
     @Test func wildcards_areExpanded() throws {
         try expectEqual(list("exported"), "[]")
         let services = #"{"Name":"*","Consumers":[{"Peer":"b"}]},{"Name":"web","Consumers":[{"Peer":"a"}]}"#
-        world.write("/v1/config", #"{"Kind":"exported-services","Name":"default","Services":[\#(services)]}"#)
+        world.write(
+            "/v1/config",
+            #"{"Kind":"exported-services","Name":"default","Services":[\#(services)]}"#
+        )
         try expectEqual(
             list("exported"),
-            #"[{"Consumers":{"Peers":["b"]},"Service":"api"},{"Consumers":{"Peers":["a","b"]},"Service":"web"}]"#)
-        let id = world.submit("GET", "/v1/exported-services?index=\(world.index("/v1/exported-services") ?? 0)")
+            #"[{"Consumers":{"Peers":["b"]},"Service":"api"},{"Consumers":{"Peers":["a","b"]},"Service":"web"}]"#
+        )
+
+        let id = world.submit(
+            "GET",
+            "/v1/exported-services?index=\(world.index("/v1/exported-services") ?? 0)"
+        )
         expect(world.isWaiting(id))
+
         world.write("/v1/catalog/register", #"{"Node":"n","Address":"a","Service":{"Service":"new"}}"#)
         expect(!world.isWaiting(id))
     }
@@ -40,6 +54,8 @@ struct ExportedServicesEndpointTests {
 
     @Test func olderReleases_lackThem() throws {
         let world = try TestWorld(json: #"{"simulation":{"consul_version":"1.16"}}"#)
-        for name in ["exported", "imported"] { expectEqual(world.text("GET", "/v1/\(name)-services").status, 404) }
+        for name in ["exported", "imported"] {
+            expectEqual(world.text("GET", "/v1/\(name)-services").status, 404)
+        }
     }
 }

@@ -6,13 +6,20 @@ import Testing
 @testable import FakeConsul
 
 struct ImportDifferenceTests {
-    private func instance(_ id: String, on node: String, _ status: HealthStatus = .passing) -> CheckServiceNode {
+    private func instance(
+        _ id: String,
+        on node: String,
+        _ status: HealthStatus = .passing
+    ) -> CheckServiceNode {
         var check = HealthCheck(node: node, id: id + ":overall-check")
         check.serviceID = id
         check.serviceName = "web"
         check.status = status
         return CheckServiceNode(
-            node: Node(name: node), service: NodeService(id: id, name: "web", weights: Weights()), checks: [check])
+            node: Node(name: node),
+            service: NodeService(id: id, name: "web", weights: Weights()),
+            checks: [check]
+        )
     }
 
     private func texts(_ difference: ImportDifference) -> [String] {
@@ -20,8 +27,10 @@ struct ImportDifferenceTests {
             switch command {
             case .register(let command):
                 "+\(command.node.name) \(command.service?.id ?? "") \(command.checks.map(\.status.name).joined())"
-            case .deregister(let command): "-\(command.node) \(command.serviceID)\(command.checkID)"
-            default: "?"
+            case .deregister(let command):
+                "-\(command.node) \(command.serviceID)\(command.checkID)"
+            default:
+                "?"
             }
         }
     }
@@ -32,8 +41,11 @@ struct ImportDifferenceTests {
             let index = UInt64(number + 1)
             catalog.importNode(instance.node, index: index)
             catalog.importService(instance.service, onNode: instance.node.name, index: index)
-            for check in instance.checks { catalog.importCheck(check, index: index) }
+            for check in instance.checks {
+                catalog.importCheck(check, index: index)
+            }
         }
+
         return catalog
     }
 
@@ -47,14 +59,28 @@ struct ImportDifferenceTests {
     @Test func onlyWhatChanged_isWritten() {
         let known = catalog([instance("a", on: "n"), instance("b", on: "n")])
         let told = [instance("a", on: "n"), instance("b", on: "n", .warning)]
-        expectEqual(texts(ImportDifference(of: "web", told, from: "dc2", against: known)), ["+n  warning"])
-        let same = ImportDifference(of: "web", [told[0], instance("b", on: "n")], from: "dc2", against: known)
+        expectEqual(
+            texts(ImportDifference(of: "web", told, from: "dc2", against: known)),
+            ["+n  warning"]
+        )
+
+        let same = ImportDifference(
+            of: "web",
+            [told[0], instance("b", on: "n")],
+            from: "dc2",
+            against: known
+        )
         expect(same.commands.isEmpty)
     }
 
     @Test func missingInstances_areRemoved() {
         let known = catalog([instance("a", on: "n"), instance("b", on: "n"), instance("a", on: "m")])
-        let difference = ImportDifference(of: "web", [instance("a", on: "n")], from: "dc2", against: known)
+        let difference = ImportDifference(
+            of: "web",
+            [instance("a", on: "n")],
+            from: "dc2",
+            against: known
+        )
         expectEqual(texts(difference), ["-m a", "-n b"])
         expectEqual(difference.unusedNodes, ["m"])
     }

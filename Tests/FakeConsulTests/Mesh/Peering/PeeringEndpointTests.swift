@@ -22,9 +22,11 @@ struct PeeringEndpointTests {
         expectEqual(token.partition, "default")
         expectNil(token.manualServerAddresses)
         try expectEqual(token.caPems?.map { try Certificate(pem: $0).isAuthority }, [true])
+
         let read = world.text("GET", "/v1/peering/other").text
         expect(read, contains: #""State": "PENDING""#)
         expect(read, contains: #""ID": "\#(token.peerID)""#)
+
         // A new token for the same peering has another secret.
         let second = try self.token(world)
         expectEqual(second.peerID, token.peerID)
@@ -35,8 +37,10 @@ struct PeeringEndpointTests {
         let world = try TestWorld(json: #"{"ports":{"grpc_tls":-1}}"#)
         expect(
             world.text("POST", "/v1/peering/token", #"{"PeerName":"a"}"#) == (
-                500, "TLS for gRPC must be enabled when generating peering tokens"
-            ))
+                500,
+                "TLS for gRPC must be enabled when generating peering tokens"
+            )
+        )
         expectEqual(world.text("GET", "/v1/peerings").text.filter { !$0.isWhitespace }, "[]")
     }
 
@@ -47,6 +51,7 @@ struct PeeringEndpointTests {
         let waiting = world.submit("GET", "/v1/peerings?index=\(index)")
         expect(world.text("DELETE", "/v1/peering/other") == (200, ""))
         expect(!world.isWaiting(waiting))
+
         world.advance(by: .seconds(1))
         expect(world.text("GET", "/v1/peering/other") == (404, #"Peering not found for "other""#))
     }
@@ -57,7 +62,10 @@ struct PeeringEndpointTests {
         let body = #"{"PeerName":"self","PeeringToken":"\#(token.encoded)"}"#
         let answer = world.text("POST", "/v1/peering/establish", body)
         expectEqual(answer.status, 500)
-        expect(answer.text, hasPrefix: "cannot create a peering within the same cluster \"server.dc1.peering.")
+        expect(
+            answer.text,
+            hasPrefix: "cannot create a peering within the same cluster \"server.dc1.peering."
+        )
     }
 
     @Test func peerThatCannotBeReached_isReportedAfterThreeSeconds() throws {
@@ -74,18 +82,26 @@ struct PeeringEndpointTests {
         expectAtLeast(at - start, .seconds(3))
         expectLessThan(at - start, .milliseconds(3200))
         expectEqual(answer.status, .serviceUnavailable)
+
         let text = answer.text
         expect(
             text.contains(
                 "errors occurred:\n\t* failed to exchange peering secret through address "
-                    + "\"10.9.9.9:8503\": rpc error: code = Unavailable"))
+                    + "\"10.9.9.9:8503\": rpc error: code = Unavailable"
+            )
+        )
+
         // It stays: the other end may come.
         expect(world.text("GET", "/v1/peering/far").text, contains: #""State": "PENDING""#)
     }
 
     @Test func peeringThatIsOff_isRefused() throws {
         let world = try TestWorld(json: #"{"peering":{"enabled":false}}"#)
-        for (method, path) in [("GET", "/v1/peerings"), ("GET", "/v1/peering/a"), ("DELETE", "/v1/peering/a")] {
+        for (method, path) in [
+            ("GET", "/v1/peerings"),
+            ("GET", "/v1/peering/a"),
+            ("DELETE", "/v1/peering/a"),
+        ] {
             // gRPC tries reads again for up to twelve seconds.
             let answer = world.answer(to: world.submit(method, path), within: .seconds(12))?.0
             expectEqual(answer?.status, .internalServerError)
@@ -100,17 +116,33 @@ struct PeeringEndpointTests {
         harness.advance(by: .seconds(5))
         let survivor = try require(harness.leader)
         let others = harness.cluster.serverAgents.filter { $0 !== survivor }
-        for agent in others { harness.cluster.crash(agent) }
+
+        for agent in others {
+            harness.cluster.crash(agent)
+        }
+
         harness.advance(by: .seconds(2))
-        let refused = try require(harness.send("GET", "/v1/peerings", at: survivor.name, within: .seconds(120)))
+        let refused = try require(
+            harness.send(
+                "GET",
+                "/v1/peerings",
+                at: survivor.name,
+                within: .seconds(120)
+            )
+        )
         expectEqual(refused.status, 500)
         expectEqual(refused.text, "No cluster leader")
         expectGreaterThan(refused.after, .seconds(35))
         expectLessThan(refused.after, .seconds(105))
+
         let waiting = harness.submit("GET", "/v1/peerings", at: survivor.name)
         harness.advance(by: .seconds(20))
         expectNil(harness.answers[waiting])
-        for agent in others { harness.cluster.restart(agent) }
+
+        for agent in others {
+            harness.cluster.restart(agent)
+        }
+
         expectEqual(harness.answer(to: waiting, within: .seconds(60))?.response.status, .ok)
     }
 }

@@ -8,13 +8,20 @@ import Testing
 struct PeeringExportTests {
     private let store = StateStore()
 
-    private func register(_ service: NodeService, checks: [(id: String, status: HealthStatus)] = [], index: UInt64) {
+    private func register(
+        _ service: NodeService,
+        checks: [(id: String, status: HealthStatus)] = [],
+        index: UInt64
+    ) {
         let all = checks.map { id, status in
             var check = HealthCheck(node: "n", id: id)
             check.status = status
-            if !id.hasPrefix("_node") { check.serviceID = service.id }
+            if !id.hasPrefix("_node") {
+                check.serviceID = service.id
+            }
             return check
         }
+
         let command = RegisterCommand(node: Node(name: "n"), service: service, checks: all)
         _ = store.apply(.register(command), index: index, at: Instant(nanoseconds: 0))
     }
@@ -34,28 +41,39 @@ struct PeeringExportTests {
         register(NodeService(id: "web", name: "web"), index: 1)
         export.look(at: ["api", "web"], in: store)
         expectEqual(services(export.begin()), ["all: api web", "api 0", "web 1"])
+
         register(NodeService(id: "web2", name: "web"), index: 2)
         export.look(at: ["web"], in: store)
         expectNil(export.begin())
+
         export.isSending = false
         expectEqual(services(export.begin()), ["all: web", "web 2"])
+
         export.isSending = false
         export.look(at: ["web"], in: store)
         export.look(atServers: ["a:1"])
         export.look(atServers: ["a:1"])
         expectEqual(services(export.begin()), ["a:1"])
+
         var anew = export.anew
         expectEqual(anew.services, ["web"])
+
         anew.look(at: ["web"], in: store)
         expectEqual(services(anew.begin()), ["all: web", "web 2"])
     }
 
     @Test func export_skipsChangesThatPeersCannotSee() {
         var export = PeeringExport()
-        register(NodeService(id: "web", name: "web"), checks: [("a", .passing), ("b", .critical)], index: 1)
+        register(
+            NodeService(id: "web", name: "web"),
+            checks: [("a", .passing), ("b", .critical)],
+            index: 1
+        )
+
         export.look(at: ["web"], in: store)
         _ = export.begin()
         export.isSending = false
+
         // One of two checks gets worse, and the other was as bad already.
         register(NodeService(id: "web", name: "web"), checks: [("a", .warning)], index: 2)
         export.look(at: ["web"], in: store)
@@ -64,13 +82,13 @@ struct PeeringExportTests {
 
     @Test(
         arguments: [
-            ([], nil), ([("a", .passing), ("b", .warning)], HealthStatus.warning),
+            ([], nil),
+            ([("a", .passing), ("b", .warning)], HealthStatus.warning),
             ([("a", .critical), ("b", .warning)], .critical),
             ([("a", .passing), ("_node_maintenance", .critical)], .maintenance),
-        ] as [([(id: String, status: HealthStatus)], HealthStatus?)]) func checks_becomeOne(
-            _ checks: [(id: String, status: HealthStatus)], _ overall: HealthStatus?
-        )
-    {
+        ] as [([(id: String, status: HealthStatus)], HealthStatus?)]
+    )
+    func checks_becomeOne(_ checks: [(id: String, status: HealthStatus)], _ overall: HealthStatus?) {
         register(NodeService(id: "web", name: "web"), checks: checks, index: 1)
         let told = store.exportedInstances(of: "web").first?.checks
         expectEqual(told?.map(\.status), overall.map { [$0] } ?? [])
@@ -85,6 +103,7 @@ struct PeeringExportTests {
         proxy.proxy.destinationServiceName = "web"
         register(proxy, index: 2)
         expect(store.exportedInstances(of: "web-sidecar-proxy").isEmpty)
+
         let told = try require(store.exportedInstances(of: "web").first)
         expectEqual(told.service.connect, ServiceConnect())
         expectNil(told.service.taggedAddresses)

@@ -9,7 +9,9 @@ import Testing
 struct PeeringReplicationTests {
     private let peers: PeerWorld
 
-    init() throws { peers = try PeerWorld() }
+    init() throws {
+        peers = try PeerWorld()
+    }
 
     @Test func exportedService_isVisibleToThePeerOnly() throws {
         try peers.establish()
@@ -17,13 +19,16 @@ struct PeeringReplicationTests {
         try peers.export(["web"])
         let found = try peers.health("web")
         expectEqual(found.count, 1)
-        let (node, service) = (found.first?["Node"], found.first?["Service"])
+
+        let node = found.first?["Node"]
+        let service = found.first?["Service"]
         expectEqual(node?["Node"]?.text, "n-web")
         expectEqual(node?["PeerName"]?.text, "one")
         expectEqual(node?["Datacenter"]?.text, "dc1")
         expectEqual(service?["ID"]?.text, "web")
         expectEqual(service?["PeerName"]?.text, "one")
         expectEqual(service?["Port"], .number("80"))
+
         let check = found.first?["Checks"]?.elements.first
         expectEqual(check?["CheckID"]?.text, "web:overall-check")
         expectEqual(check?["Name"]?.text, "overall-check")
@@ -31,7 +36,10 @@ struct PeeringReplicationTests {
         expectEqual(check?["PeerName"]?.text, "one")
         try expectEqual(peers.world.json("GET", "/v1/health/service/web", at: peers.second), .array([]))
         try expectNil(peers.world.json("GET", "/v1/catalog/services", at: peers.second)["web"])
-        try expectEqual(peers.world.json("GET", "/v1/health/service/web", at: peers.first).elements.count, 1)
+        try expectEqual(
+            peers.world.json("GET", "/v1/health/service/web", at: peers.first).elements.count,
+            1
+        )
     }
 
     @Test func changedHealth_wakesBlockingQueries_ofThePeer() throws {
@@ -40,8 +48,13 @@ struct PeeringReplicationTests {
         try peers.export(["web"])
         let answer = peers.world.submit("GET", "/v1/health/service/web?peer=one", at: peers.second)
         let index = try require(peers.world.answer(to: answer)?.headers[.consulIndex])
-        let waiting = peers.world.submit("GET", "/v1/health/service/web?peer=one&index=\(index)", at: peers.second)
+        let waiting = peers.world.submit(
+            "GET",
+            "/v1/health/service/web?peer=one&index=\(index)",
+            at: peers.second
+        )
         expectNil(peers.world.answer(to: waiting))
+
         try peers.register("web", at: "10.0.0.1", check: "critical")
         peers.world.advance(by: .seconds(1))
         let woken = try require(peers.world.answer(to: waiting))
@@ -56,9 +69,11 @@ struct PeeringReplicationTests {
         try peers.export(["web", "api"])
         try expectEqual(peers.health("web").count, 1)
         try expectEqual(peers.health("api").count, 1)
+
         try peers.deregister("web")
         try expect(peers.health("web").isEmpty)
         try expectEqual(peers.health("api").count, 1)
+
         let nodes = try peers.world.json("GET", "/v1/internal/ui/nodes", at: peers.second).elements
         expectEqual(nodes.filter { $0["PeerName"] != nil }.map { $0["Node"]?.text }, ["n-api"])
     }
@@ -70,18 +85,23 @@ struct PeeringReplicationTests {
         try peers.export(["web", "api"])
         let before = try peers.world.json("GET", "/v1/peering/one", at: peers.second)["StreamStatus"]
         expectEqual(before?["ImportedServices"], .array([.string("api"), .string("web")]))
+
         try peers.export(["api"])
         try expect(peers.health("web").isEmpty)
         try expectEqual(peers.health("api").count, 1)
-        let (one, two) = (
-            try peers.world.json("GET", "/v1/peering/one", at: peers.second)["StreamStatus"],
-            try peers.world.json("GET", "/v1/peering/two", at: peers.first)["StreamStatus"]
-        )
+
+        let one = try peers.world.json("GET", "/v1/peering/one", at: peers.second)["StreamStatus"]
+        let two = try peers.world.json("GET", "/v1/peering/two", at: peers.first)["StreamStatus"]
         expectEqual(one?["ImportedServices"], .array([.string("api")]))
         expectEqual(one?["ExportedServices"], .null)
         expectEqual(two?["ExportedServices"], .array([.string("api")]))
         expectEqual(two?["ImportedServices"], .null)
-        let listed = try peers.world.json("GET", "/v1/internal/ui/exported-services?peer=two", at: peers.first)
+
+        let listed = try peers.world.json(
+            "GET",
+            "/v1/internal/ui/exported-services?peer=two",
+            at: peers.first
+        )
         expectEqual(listed.elements.map { $0["Name"]?.text }, ["api"])
     }
 
@@ -91,28 +111,39 @@ struct PeeringReplicationTests {
         try peers.export(["*"])
         try expectEqual(peers.health("web").count, 1)
         try expect(peers.health("consul").isEmpty)
+
         try peers.register("api", at: "10.0.0.2")
         try expectEqual(peers.health("api").count, 1)
-        let listed = try peers.world.json("GET", "/v1/internal/ui/services?peer=one", at: peers.second).elements
+
+        let listed = try peers.world.json(
+            "GET",
+            "/v1/internal/ui/services?peer=one",
+            at: peers.second
+        ).elements
         expectEqual(listed.map { $0["Name"]?.text }, ["api", "web"])
         expect(listed.allSatisfy { $0["PeerName"]?.text == "one" })
     }
 
-    @Test(arguments: [true, false]) func deletedPeering_removesItsImports(byImporter: Bool) throws {
+    @Test(arguments: [true, false])
+    func deletedPeering_removesItsImports(byImporter: Bool) throws {
         try peers.establish()
         try peers.register("web", at: "10.0.0.1")
         try peers.export(["web"])
         try expectEqual(peers.health("web").count, 1)
+
         _ =
             try byImporter
             ? peers.world.json("DELETE", "/v1/peering/one", at: peers.second)
             : peers.world.json("DELETE", "/v1/peering/two", at: peers.first)
+
         peers.world.advance(by: .seconds(2))
         try expect(peers.health("web").isEmpty)
+
         let left = peers.world.cluster.leader(of: "dc2")?.server?.store.imported["one"]
         expectEqual(left?.nodes.count, 0)
         expectEqual(left?.services.count, 0)
         expectEqual(left?.checks.count, 0)
+
         let peerings = try peers.world.json("GET", "/v1/peerings", at: peers.second).elements
         expectEqual(peerings.map { $0["State"]?.text }, byImporter ? [] : ["TERMINATED"])
     }
@@ -122,12 +153,14 @@ struct PeeringReplicationTests {
         try peers.register("web", at: "10.0.0.1", check: "passing")
         try peers.export(["web"])
         try expectEqual(peers.health("web").count, 1)
+
         let lost = peers.second
         try peers.world.inject(.crash(.named(lost)))
         try peers.register("web", at: "10.0.0.1", check: "critical")
         peers.world.advance(by: .seconds(60))
         expectNotEqual(peers.second, lost)
         try expectEqual(peers.health("web").first?["Checks"]?.elements.first?["Status"]?.text, "critical")
+
         try peers.deregister("web")
         try expect(peers.health("web").isEmpty)
     }
@@ -140,6 +173,7 @@ struct PeeringReplicationTests {
         try peers.register("web", at: "10.0.0.1", check: "critical")
         peers.world.advance(by: .seconds(90))
         try expectEqual(peers.health("web").first?["Checks"]?.elements.first?["Status"]?.text, "passing")
+
         peers.world.undo(cut)
         peers.world.advance(by: .seconds(120))
         try expectEqual(peers.health("web").first?["Checks"]?.elements.first?["Status"]?.text, "critical")
@@ -165,11 +199,17 @@ struct PeeringReplicationTests {
         let second = peers.second
         let found = try require(peers.world.askDNS("web.service.one.peer.consul", at: second))
         expectEqual(found.answers, ["web.service.one.peer.consul. 0 A 10.0.0.1"])
+
         let node = try require(peers.world.askDNS("n-web.node.one.peer.consul", at: second))
         expectEqual(node.answers, ["n-web.node.one.peer.consul. 0 A 10.0.0.1"])
+
         let ports = try require(peers.world.askDNS("web.service.one.peer.consul", .srv, at: second))
-        expectEqual(ports.answers, ["web.service.one.peer.consul. 0 SRV 1 1 80 n-web.node.one.peer.consul."])
+        expectEqual(
+            ports.answers,
+            ["web.service.one.peer.consul. 0 SRV 1 1 80 n-web.node.one.peer.consul."]
+        )
         expectEqual(peers.world.askDNS("web.service.consul", at: second)?.code, .nameError)
+
         try peers.register("web", at: "10.0.0.1", check: "critical")
         expectEqual(peers.world.askDNS("web.service.one.peer.consul", at: second)?.code, .nameError)
     }
@@ -182,6 +222,7 @@ struct PeeringReplicationTests {
         let status = try peers.world.json("GET", "/v1/peering/one", at: peers.second)
         expectEqual(status["StreamStatus"]?["ImportedServices"], .array([.string("web")]))
         expectEqual(status["PeerServerAddresses"]?.elements.count, 3)
+
         try peers.world.inject(.crash(.named(peers.first)))
         peers.world.advance(by: .seconds(30))
         try peers.register("web", at: "10.0.0.1", check: "critical")

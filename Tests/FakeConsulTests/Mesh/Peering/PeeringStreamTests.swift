@@ -9,27 +9,36 @@ import Testing
 struct PeeringStreamTests {
     private let world: TestWorld
 
-    init() throws { world = try TestWorld(datacenters: "dc1=1,dc2=3") }
+    init() throws {
+        world = try TestWorld(datacenters: "dc1=1,dc2=3")
+    }
 
     private var first: String { world.cluster.agents[0].name }
     private var second: String { world.cluster.leader(of: "dc2")?.name ?? "" }
 
     private func establish() throws {
         let token =
-            try world.json("POST", "/v1/peering/token", #"{"PeerName":"two"}"#, at: first)["PeeringToken"]?.text ?? ""
+            try world.json(
+                "POST",
+                "/v1/peering/token",
+                #"{"PeerName":"two"}"#,
+                at: first
+            )["PeeringToken"]?.text ?? ""
+
         let body = #"{"PeerName":"one","Meta":{"a":"b"},"PeeringToken":"\#(token)"}"#
         try expectEqual(world.json("POST", "/v1/peering/establish", body, at: second), .object([]))
+
         world.advance(by: .seconds(1))
     }
 
     @Test func establishedPeering_isActiveAtBothEnds() throws {
         try establish()
-        let (one, two) = (
-            try world.json("GET", "/v1/peering/one", at: second), try world.json("GET", "/v1/peering/two", at: first)
-        )
+        let one = try world.json("GET", "/v1/peering/one", at: second)
+        let two = try world.json("GET", "/v1/peering/two", at: first)
         expectEqual(one["State"]?.text, "ACTIVE")
         expectEqual(two["State"]?.text, "ACTIVE")
         expectEqual(one["PeerID"], two["ID"])
+
         let name = one["PeerServerName"]?.text ?? ""
         expect(name, hasPrefix: "server.dc1.peering.")
         expectEqual(one["Remote"]?["Datacenter"]?.text, "dc1")
@@ -41,12 +50,21 @@ struct PeeringStreamTests {
 
     @Test func usedToken_isRefused() throws {
         let token =
-            try world.json("POST", "/v1/peering/token", #"{"PeerName":"two"}"#, at: first)["PeeringToken"]?.text ?? ""
+            try world.json(
+                "POST",
+                "/v1/peering/token",
+                #"{"PeerName":"two"}"#,
+                at: first
+            )["PeeringToken"]?.text ?? ""
+
         let body = #"{"PeerName":"one","PeeringToken":"\#(token)"}"#
         try world.json("POST", "/v1/peering/establish", body, at: second)
         let again = try require(world.send("POST", "/v1/peering/establish", body, at: second))
         expectEqual(again.status, 403)
-        expectEqual(again.text, "a new peering token must be generated: invalid peering establishment secret")
+        expectEqual(
+            again.text,
+            "a new peering token must be generated: invalid peering establishment secret"
+        )
     }
 
     @Test func lostPeer_isSeenFailing_andComesBack() throws {
@@ -54,6 +72,7 @@ struct PeeringStreamTests {
         try world.inject(.crash(.named(world.cluster.agents[0].name)))
         world.advance(by: .seconds(20))
         try expectEqual(world.json("GET", "/v1/peering/one", at: second)["State"]?.text, "FAILING")
+
         try world.inject(.restart(.named(world.cluster.agents[0].name)))
         world.advance(by: .seconds(120))
         try expectEqual(world.json("GET", "/v1/peering/one", at: second)["State"]?.text, "ACTIVE")

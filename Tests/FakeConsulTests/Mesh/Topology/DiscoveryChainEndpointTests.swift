@@ -9,7 +9,9 @@ import Testing
 struct DiscoveryChainEndpointTests {
     let world: TestWorld
 
-    init() throws { world = try TestWorld() }
+    init() throws {
+        world = try TestWorld()
+    }
 
     private func put(_ body: String) -> String {
         let answer = world.text("PUT", "/v1/config", body)
@@ -17,7 +19,9 @@ struct DiscoveryChainEndpointTests {
     }
 
     private func http(_ services: String...) {
-        for service in services { _ = put(#"{"Kind":"service-defaults","Name":"\#(service)","Protocol":"http"}"#) }
+        for service in services {
+            _ = put(#"{"Kind":"service-defaults","Name":"\#(service)","Protocol":"http"}"#)
+        }
     }
 
     private func chain(_ name: String) throws -> JSONValue {
@@ -27,9 +31,14 @@ struct DiscoveryChainEndpointTests {
     @Test func splittersInARow_becomeOne() throws {
         http("a", "b", "c")
         expectEqual(
-            put(#"{"Kind":"service-splitter","Name":"b","Splits":[{"Weight":40},{"Weight":60,"Service":"c"}]}"#), "ok")
+            put(#"{"Kind":"service-splitter","Name":"b","Splits":[{"Weight":40},{"Weight":60,"Service":"c"}]}"#),
+            "ok"
+        )
         expectEqual(
-            put(#"{"Kind":"service-splitter","Name":"a","Splits":[{"Weight":50},{"Weight":50,"Service":"b"}]}"#), "ok")
+            put(#"{"Kind":"service-splitter","Name":"a","Splits":[{"Weight":50},{"Weight":50,"Service":"b"}]}"#),
+            "ok"
+        )
+
         let splits = try chain("a")["Nodes"]?["splitter:a.default.default"]?["Splits"]?.elements ?? []
         expectEqual(splits.map { $0["Weight"]?.shown }, ["50", "20", "30"])
         try expectNil(chain("a")["Nodes"]?["splitter:b.default.default"])
@@ -40,24 +49,38 @@ struct DiscoveryChainEndpointTests {
         expectEqual(
             put(#"{"Kind":"service-resolver","Name":"b","Redirect":{"Service":"a"}}"#),
             "detected circular resolver redirect: [a.default.default.dc1 -> b.default.default.dc1 -> "
-                + "a.default.default.dc1]")
+                + "a.default.default.dc1]"
+        )
     }
 
     @Test func circlesOfSplitters_areRefused() {
         http("a", "b")
-        expectEqual(put(#"{"Kind":"service-splitter","Name":"a","Splits":[{"Weight":100,"Service":"b"}]}"#), "ok")
+        expectEqual(
+            put(#"{"Kind":"service-splitter","Name":"a","Splits":[{"Weight":100,"Service":"b"}]}"#),
+            "ok"
+        )
         expectEqual(
             put(#"{"Kind":"service-splitter","Name":"b","Splits":[{"Weight":100,"Service":"a"}]}"#),
             "detected circular reference: [splitter:a.default.default -> splitter:b.default.default -> "
-                + "splitter:a.default.default]")
+                + "splitter:a.default.default]"
+        )
     }
 
     @Test func failoverAndRedirect_leadToOtherDatacenters() throws {
         expectEqual(
-            put(#"{"Kind":"service-resolver","Name":"a","Failover":{"*":{"Datacenters":["dc2","dc1","dc3"]}}}"#), "ok")
+            put(#"{"Kind":"service-resolver","Name":"a","Failover":{"*":{"Datacenters":["dc2","dc1","dc3"]}}}"#),
+            "ok"
+        )
+
         let failover = try chain("a")["Nodes"]?["resolver:a.default.default.dc1"]?["Resolver"]?["Failover"]
-        expectEqual(failover?["Targets"]?.elements.map(\.shown), ["a.default.default.dc2", "a.default.default.dc3"])
-        expectEqual(put(#"{"Kind":"service-resolver","Name":"b","Redirect":{"Service":"a","Datacenter":"dc2"}}"#), "ok")
+        expectEqual(
+            failover?["Targets"]?.elements.map(\.shown),
+            ["a.default.default.dc2", "a.default.default.dc3"]
+        )
+        expectEqual(
+            put(#"{"Kind":"service-resolver","Name":"b","Redirect":{"Service":"a","Datacenter":"dc2"}}"#),
+            "ok"
+        )
         try expectEqual(chain("b")["StartNode"]?.shown, "resolver:a.default.default.dc2")
     }
 
@@ -68,13 +91,18 @@ struct DiscoveryChainEndpointTests {
         expectEqual(target?["External"], .bool(true))
         expectEqual(
             put(#"{"Kind":"service-resolver","Name":"a","Subsets":{"v1":{}}}"#),
-            #"service "a" has an external SNI set; cannot define subsets for external services"#)
+            #"service "a" has an external SNI set; cannot define subsets for external services"#
+        )
     }
 
     @Test func intentionsOfRequests_needAProtocolOfRequests() {
         let body =
             #"{"Kind":"service-intentions","Name":"a","Sources":[{"Name":"b","Permissions":[{"Action":"allow","HTTP":{"PathPrefix":"/"}}]}]}"#
-        expectEqual(put(body), #"service "a" has protocol "tcp", which is incompatible with L7 intentions permissions"#)
+        expectEqual(
+            put(body),
+            #"service "a" has protocol "tcp", which is incompatible with L7 intentions permissions"#
+        )
+
         http("a")
         expectEqual(put(body), "ok")
     }
@@ -83,19 +111,25 @@ struct DiscoveryChainEndpointTests {
         expectEqual(
             put(
                 #"{"Kind":"ingress-gateway","Name":"g","Listeners":[{"Port":1,"Protocol":"http","Services":[{"Name":"a"}]}]}"#
-            ), #"service "a" has protocol "tcp", which does not match defined listener protocol "http""#)
+            ),
+            #"service "a" has protocol "tcp", which does not match defined listener protocol "http""#
+        )
     }
 
     @Test func referencedJWTProvider_mustExist_andCannotBeDeleted() {
         let body =
             #"{"Kind":"service-intentions","Name":"a","JWT":{"Providers":[{"Name":"p"}]},"Sources":[{"Name":"b","Action":"allow"}]}"#
         expect(put(body), contains: "Referenced JWT Provider does not exist. Provider Name: p")
-        expectEqual(put(#"{"Kind":"jwt-provider","Name":"p","JSONWebKeySet":{"Local":{"Filename":"x"}}}"#), "ok")
+        expectEqual(
+            put(#"{"Kind":"jwt-provider","Name":"p","JSONWebKeySet":{"Local":{"Filename":"x"}}}"#),
+            "ok"
+        )
         expectEqual(put(body), "ok")
         expectEqual(
             world.text("DELETE", "/v1/config/jwt-provider/p").text,
             "cannot delete jwt provider config entry referenced by an intention. Provider name: p, intention "
-                + "name: a")
+                + "name: a"
+        )
     }
 
     @Test func blockingRead_wakes_whenAnEntryOfTheChainChanges() throws {
@@ -104,6 +138,7 @@ struct DiscoveryChainEndpointTests {
         let waiting = world.submit("GET", "/v1/discovery-chain/a?index=\(index)&wait=10s")
         _ = put(#"{"Kind":"service-resolver","Name":"c"}"#)
         expectNil(world.answer(to: waiting, within: .milliseconds(100)))
+
         _ = put(#"{"Kind":"service-resolver","Name":"b","ConnectTimeout":"9s"}"#)
         let answer = world.answer(to: waiting, within: .milliseconds(100))
         let body = String(decoding: answer?.0.body ?? [], as: UTF8.self)
@@ -111,7 +146,25 @@ struct DiscoveryChainEndpointTests {
     }
 
     @Test func splitter_isRefused_whenTheChainHasTooManySplits() {
-        http("s0", "s1", "s2", "s3", "s4", "s5", "s6", "s7", "s8", "s9", "s10", "s11", "s12", "s13", "s14", "s15")
+        http(
+            "s0",
+            "s1",
+            "s2",
+            "s3",
+            "s4",
+            "s5",
+            "s6",
+            "s7",
+            "s8",
+            "s9",
+            "s10",
+            "s11",
+            "s12",
+            "s13",
+            "s14",
+            "s15"
+        )
+
         let answers = (0..<15).reversed().map { step in
             let next = "s\(step + 1)"
             return put(

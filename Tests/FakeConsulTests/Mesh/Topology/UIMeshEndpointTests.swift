@@ -9,7 +9,9 @@ import Testing
 struct UIMeshEndpointTests {
     let world: TestWorld
 
-    init() throws { world = try TestWorld() }
+    init() throws {
+        world = try TestWorld()
+    }
 
     private func register(_ service: String) {
         world.write("/v1/catalog/register", #"{"Node":"n","Address":"10.0.0.9","Service":\#(service)}"#)
@@ -17,12 +19,13 @@ struct UIMeshEndpointTests {
 
     private func sidecar(_ name: String, upstreams: [String] = [], mode: String = "") {
         register(#"{"Service":"\#(name)"}"#)
-        let list = upstreams.enumerated().map { number, name in
-            #"{"DestinationName":"\#(name)","LocalBindPort":\#(9000 + number)}"#
-        }.joined(separator: ",")
+        let list = upstreams.enumerated()
+            .map { number, name in #"{"DestinationName":"\#(name)","LocalBindPort":\#(9000 + number)}"# }
+            .joined(separator: ",")
         register(
             #"{"Service":"\#(name)-proxy","Kind":"connect-proxy","Port":1,"#
-                + #""Proxy":{"DestinationServiceName":"\#(name)","Mode":"\#(mode)","Upstreams":[\#(list)]}}"#)
+                + #""Proxy":{"DestinationServiceName":"\#(name)","Mode":"\#(mode)","Upstreams":[\#(list)]}}"#
+        )
     }
 
     private func neighbours(_ service: String, _ side: String, kind: String = "") throws -> [String] {
@@ -46,11 +49,16 @@ struct UIMeshEndpointTests {
         sidecar("web", mode: "transparent")
         sidecar("db", mode: "transparent")
         sidecar("plain")
-        try expectEqual(neighbours("web", "Upstreams"), ["db default-allow true", "plain default-allow true"])
+        try expectEqual(
+            neighbours("web", "Upstreams"),
+            ["db default-allow true", "plain default-allow true"]
+        )
         try expectEqual(neighbours("db", "Downstreams"), ["web default-allow true"])
+
         world.write("/v1/connect/intentions/exact?source=*&destination=*", #"{"Action":"deny"}"#)
         world.write("/v1/connect/intentions/exact?source=web&destination=db", #"{"Action":"allow"}"#)
         try expectEqual(neighbours("web", "Upstreams"), ["db specific-intention true"])
+
         let found = try world.json("/v1/internal/ui/service-topology/web?kind=")
         expectEqual(found["TransparentProxy"]?.canonical, "true")
         expectEqual(found["Protocol"]?.text, "tcp")
@@ -67,27 +75,45 @@ struct UIMeshEndpointTests {
         register(#"{"Service":"igw","Kind":"ingress-gateway","Port":8443}"#)
         world.write(
             "/v1/config",
-            #"{"Kind":"ingress-gateway","Name":"igw","Listeners":[{"Port":80,"Services":[{"Name":"web"}]}]}"#)
+            #"{"Kind":"ingress-gateway","Name":"igw","Listeners":[{"Port":80,"Services":[{"Name":"web"}]}]}"#
+        )
         try expectEqual(neighbours("web", "Downstreams"), ["igw proxy-registration true"])
-        try expectEqual(neighbours("igw", "Upstreams", kind: "ingress-gateway"), ["web proxy-registration true"])
+        try expectEqual(
+            neighbours("igw", "Upstreams", kind: "ingress-gateway"),
+            ["web proxy-registration true"]
+        )
+
         let services = try world.json("/v1/internal/ui/services").elements
-        expectEqual(services.first { $0["Name"]?.text == "web" }?["ConnectedWithGateway"]?.canonical, "true")
+        expectEqual(
+            services.first { $0["Name"]?.text == "web" }?["ConnectedWithGateway"]?.canonical,
+            "true"
+        )
+
         let gateway = services.first { $0["Name"]?.text == "igw" }
         expectEqual(gateway?["GatewayConfig"]?.canonical, #"{"AssociatedServiceCount":1}"# as String?)
+
         let behind = try world.json("/v1/internal/ui/gateway-services-nodes/igw").elements
         expectEqual(behind.map { $0["Name"]?.text }, ["web"])
         expectEqual(
-            behind.first?["GatewayConfig"]?.canonical, #"{"Addresses":["web.ingress.dc1.consul:80"]}"# as String?)
+            behind.first?["GatewayConfig"]?.canonical,
+            #"{"Addresses":["web.ingress.dc1.consul:80"]}"# as String?
+        )
+
         world.write("/v1/connect/intentions/exact?source=a&destination=web", #"{"Action":"allow"}"#)
         try expectEqual(
-            world.json("/v1/internal/ui/gateway-intentions/igw").elements.map { $0["SourceName"]?.text }, ["a"])
+            world.json("/v1/internal/ui/gateway-intentions/igw").elements.map { $0["SourceName"]?.text },
+            ["a"]
+        )
     }
 
     @Test(arguments: [
-        ("/service-topology/", "Missing service name"), ("/service-topology/web", "Missing service kind"),
+        ("/service-topology/", "Missing service name"),
+        ("/service-topology/web", "Missing service kind"),
         ("/service-topology/web?kind=mesh-gateway", "Unsupported service kind \"mesh-gateway\""),
-        ("/gateway-services-nodes/", "Missing gateway name"), ("/gateway-intentions/", "Missing gateway name"),
-    ]) func read_isRefused(_ target: String, _ message: String) {
+        ("/gateway-services-nodes/", "Missing gateway name"),
+        ("/gateway-intentions/", "Missing gateway name"),
+    ])
+    func read_isRefused(_ target: String, _ message: String) {
         let answer = world.text("GET", "/v1/internal/ui" + target)
         expectEqual(answer.status, 400)
         expectEqual(answer.text, message)

@@ -22,6 +22,7 @@ struct MeasuredEvent: Sendable {
                 samples["\(name).\(what).m\(multiplier)", default: TimeSample()].add(times)
             }
         }
+
         return samples
     }
 }
@@ -43,16 +44,24 @@ struct Stopwatch {
         seen[what, default: [:]][whom] = lab.now - start
     }
 
-    func has(_ what: String, _ count: Int = 1) -> Bool { seen[what, default: [:]].count >= count }
+    func has(_ what: String, _ count: Int = 1) -> Bool {
+        seen[what, default: [:]].count >= count
+    }
 
-    func time(of what: String, _ whom: Int = 0) -> Duration? { seen[what]?[whom] }
+    func time(of what: String, _ whom: Int = 0) -> Duration? {
+        seen[what]?[whom]
+    }
 
     var times: [String: [Duration]] { seen.mapValues { $0.sorted { $0.key < $1.key }.map(\.value) } }
 }
 
 extension ClusterLab {
     /// How long until the condition holds, as the times of one measure; empty where it did not hold in time.
-    func times(_ limit: Duration, every step: Duration = .milliseconds(20), until condition: () -> Bool) -> [Duration] {
+    func times(
+        _ limit: Duration,
+        every step: Duration = .milliseconds(20),
+        until condition: () -> Bool
+    ) -> [Duration] {
         wait(limit, every: step, until: condition).map { [$0] } ?? []
     }
 }

@@ -5,12 +5,20 @@
 /// Section 5 of the facts: how soon members are seen to fail, to leave and to return, and what autopilot does then.
 extension MeasuredEvent {
     static let gossip: [MeasuredEvent] = [
-        loss("kill-client", of: .client) { $0.crash($1) }, loss("freeze-client", of: .client) { $0.freeze($1) },
-        loss("kill-follower", of: .follower) { $0.crash($1) }, loss("kill-leader", of: .leader) { $0.crash($1) },
-        thawedClient, restartedClient, leavingClient, returningServer, forcedLeave,
+        loss("kill-client", of: .client) { $0.crash($1) },
+        loss("freeze-client", of: .client) { $0.freeze($1) },
+        loss("kill-follower", of: .follower) { $0.crash($1) },
+        loss("kill-leader", of: .leader) { $0.crash($1) },
+        thawedClient,
+        restartedClient,
+        leavingClient,
+        returningServer,
+        forcedLeave,
     ]
 
-    private enum Victim { case client, follower, leader }
+    private enum Victim {
+        case client, follower, leader
+    }
 
     /// Four servers' worth of agents and two clients, as measured: three servers, three clients.
     private static func settled(_ seed: UInt64, _ multiplier: Int) -> ClusterLab {
@@ -19,31 +27,47 @@ extension MeasuredEvent {
         return lab
     }
 
-    private static func loss(_ name: String, of victim: Victim, _ fault: @escaping @Sendable (ClusterLab, Int) -> Void)
-        -> MeasuredEvent
-    {
+    private static func loss(
+        _ name: String,
+        of victim: Victim,
+        _ fault: @escaping @Sendable (ClusterLab, Int) -> Void
+    ) -> MeasuredEvent {
         MeasuredEvent(name: name, multipliers: [1]) { seed, multiplier in
             let lab = settled(seed, multiplier)
             guard let leader = lab.leader else { return [:] }
+
             let target: Int
             switch victim {
             case .client: target = lab.clients.lowerBound
             case .follower: target = (leader + 1) % 3
             case .leader: target = leader
             }
+
             let observers = lab.agents.filter { $0 != target }
             var watch = Stopwatch(lab)
             fault(lab, target)
             let isServer = target < lab.serverCount
             lab.wait(.seconds(isServer ? 30 : 15)) {
-                for observer in observers { watch.note("failed", observer, ifTrue: lab.isLost(target, for: observer)) }
-                guard let leader = lab.leader, leader != target || !lab.isRunning(target) else { return false }
+                for observer in observers {
+                    watch.note("failed", observer, ifTrue: lab.isLost(target, for: observer))
+                }
+
+                guard let leader = lab.leader,
+                    leader != target || !lab.isRunning(target)
+                else {
+                    return false
+                }
+
                 watch.note("critical", ifTrue: lab.serfHealth(of: target, at: leader) == .critical)
-                if !isServer { return watch.has("critical") && watch.has("failed", observers.count) }
+                if !isServer {
+                    return watch.has("critical") && watch.has("failed", observers.count)
+                }
+
                 let isGone = !lab.isInCatalog(target, at: leader)
                 watch.note("left", ifTrue: isGone && lab.status(of: target, seenBy: leader) == .left)
                 return watch.has("left")
             }
+
             return watch.times
         }
     }
@@ -77,6 +101,7 @@ extension MeasuredEvent {
             watch.note("passing", ifTrue: lab.serfHealth(of: client, at: leader) == .passing)
             return watch.has("alive", observers.count) && watch.has("passing")
         }
+
         return watch.times
     }
 
@@ -84,13 +109,19 @@ extension MeasuredEvent {
         let lab = settled(seed, multiplier)
         let client = lab.clients.lowerBound
         var watch = Stopwatch(lab)
-        lab.world.send("PUT", "/v1/agent/leave", at: client) { if $0 != nil { watch.note("answered") } }
+        lab.world.send("PUT", "/v1/agent/leave", at: client) {
+            if $0 != nil {
+                watch.note("answered")
+            }
+        }
+
         lab.wait(.seconds(20)) {
             guard let leader = lab.leader else { return false }
             watch.note("left", ifTrue: lab.status(of: client, seenBy: leader) == .left)
             watch.note("gone", ifTrue: !lab.isInCatalog(client, at: leader))
             return watch.has("left") && watch.has("gone") && watch.has("answered")
         }
+
         return watch.times
     }
 
@@ -100,6 +131,7 @@ extension MeasuredEvent {
         lab.crash(client)
         lab.run(for: .seconds(12))
         guard let leader = lab.leader else { return [:] }
+
         let name = lab.cluster.agents[client].identity.nodeName
         lab.world.send("PUT", "/v1/agent/force-leave/\(name)", at: leader) { _ in }
         return ["left": lab.times(.seconds(20)) { lab.status(of: client, seenBy: leader) == .left }]
@@ -109,8 +141,10 @@ extension MeasuredEvent {
     private static let returningServer = MeasuredEvent(name: "return-server", multipliers: [1]) { seed, multiplier in
         let lab = settled(seed, multiplier)
         guard let leader = lab.leader else { return [:] }
+
         let server = (leader + 1) % 3
         lab.crash(server)
+
         // What follows depends on when autopilot looks, each ten seconds: as measured, it is 6.5 s after such a look.
         lab.wait(.seconds(30)) { lab.status(of: server, seenBy: leader) == .left }
         lab.run(for: .seconds(26.5))
@@ -123,6 +157,7 @@ extension MeasuredEvent {
             watch.note("tolerance", ifTrue: health.text.contains(#""FailureTolerance":1"#))
             return watch.has("tolerance")
         }
+
         return watch.times
     }
 }

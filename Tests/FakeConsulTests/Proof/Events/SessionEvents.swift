@@ -33,15 +33,20 @@ extension MeasuredEvent {
     private static let lockDelay = MeasuredEvent(name: "lock-delay", multipliers: [1]) { seed, _ in
         let lab = settled(seed)
         let agent = lab.clients.lowerBound
-        let (holder, rival) = (session(at: agent, in: lab), session(at: agent, in: lab, ttl: "60s"))
+        let holder = session(at: agent, in: lab)
+        let rival = session(at: agent, in: lab, ttl: "60s")
         _ = lab.ask("PUT", "/v1/kv/lock?acquire=\(holder)", "h", at: agent)
         _ = lab.ask("PUT", "/v1/session/destroy/\(holder)", at: agent)
         let start = lab.now
+
         while lab.now - start < .seconds(20) {
             let answer = lab.ask("PUT", "/v1/kv/lock?acquire=\(rival)", "r", at: agent)
-            if answer.text.hasPrefix("true") { return ["acquired": [lab.now - start]] }
+            if answer.text.hasPrefix("true") {
+                return ["acquired": [lab.now - start]]
+            }
             lab.run(for: .milliseconds(20))
         }
+
         return [:]
     }
 
@@ -49,11 +54,15 @@ extension MeasuredEvent {
         let lab = settled(seed)
         let id = session(at: lab.clients.lowerBound, in: lab)
         guard let leader = lab.leader else { return [:] }
+
         lab.run(for: .seconds(12))
         lab.crash(leader)
         let survivors = lab.servers.filter { $0 != leader }
         guard lab.wait(.seconds(30), every: .milliseconds(5), until: { lab.agreedLeader(of: survivors) != nil }) != nil
-        else { return [:] }
+        else {
+            return [:]
+        }
+
         return ["ended": lab.times(.seconds(40), every: .milliseconds(10)) { !exists(id, in: lab) }]
     }
 }

@@ -34,10 +34,13 @@ struct MeasuredTime: Sendable {
 struct TimeSample: Sendable {
     private(set) var values: [Double] = []
 
-    mutating func add(_ times: [Duration]) { values += times.map { Double($0.nanoseconds) / 1e9 } }
+    mutating func add(_ times: [Duration]) {
+        values += times.map { Double($0.nanoseconds) / 1e9 }
+    }
 
     var least: Double { values.min() ?? .nan }
     var greatest: Double { values.max() ?? .nan }
+
     var median: Double {
         let sorted = values.sorted()
         return sorted.isEmpty ? .nan : (sorted[(sorted.count - 1) / 2] + sorted[sorted.count / 2]) / 2
@@ -77,14 +80,19 @@ struct TimeComparison {
     }
 
     var isRight: Bool {
-        if sample.values.isEmpty { return false }
+        if sample.values.isEmpty {
+            return false
+        }
         return measured.count < 5 ? containsMeasured : isInside && isMedianRight
     }
 
     /// A row of the table that the command prints.
     var row: String {
         var verdict = isRight ? "ok" : measured.count < 5 ? "not among them" : isInside ? "median" : "no"
-        if measured.count >= 5, outside > 0 { verdict += ", \(outside) of \(sample.values.count) outside" }
+        if measured.count >= 5, outside > 0 {
+            verdict += ", \(outside) of \(sample.values.count) outside"
+        }
+
         let simulated = "\(text(sample.least)) \(text(sample.median)) \(text(sample.greatest))"
         let real = "\(text(measured.least)) \(text(measured.median)) \(text(measured.greatest))"
         return pad(measured.id, 38) + pad(simulated, 28) + pad(real, 28) + pad("\(measured.count)", 5) + verdict

@@ -49,6 +49,7 @@ struct EndpointMatrix {
         if name.hasPrefix("MC:") {
             return (texts["MC"] ?? "") + words(String(name.dropFirst(3)), own: own, leader: leader)
         }
+
         var parts: [Substring] = []
         var rest = Substring(texts[name] ?? name)
         for (mark, value) in [("«own»", own), ("«leader»", leader)] {
@@ -56,6 +57,7 @@ struct EndpointMatrix {
             parts += [rest[..<range.lowerBound], Substring(value)]
             rest = rest[range.upperBound...]
         }
+
         return (parts + [rest]).joined()
     }
 }
@@ -63,14 +65,20 @@ struct EndpointMatrix {
 extension EndpointMatrix.Row {
     fileprivate init(_ json: JSONValue, holds: JSONValue) {
         let words = (json["request"]?.text ?? " ").split(separator: " ", maxSplits: 1).map(String.init)
-        (method, target) = (words[0], words[1])
+        method = words[0]
+        target = words[1]
         needsACLs = json["acl"] != nil
         headers = Dictionary(
             uniqueKeysWithValues: (json["headers"]?.members ?? []).map { member in
                 (Int(member.name) ?? 0, member.value.elements.compactMap(\.text))
-            })
+            }
+        )
+
         cells = Dictionary(
-            uniqueKeysWithValues: (json["cells"]?.members ?? []).map { ($0.name, .init($0.value, holds: holds)) })
+            uniqueKeysWithValues: (json["cells"]?.members ?? []).map {
+                ($0.name, .init($0.value, holds: holds))
+            }
+        )
     }
 }
 

@@ -9,8 +9,12 @@ import Testing
 enum FactsFile {
     static func read(_ name: String) -> JSONValue {
         let path = SourceFile.root + "/fixtures/facts/" + name
-        guard let data = FileManager.default.contents(atPath: path), let json = try? JSONParser.parse([UInt8](data))
-        else { preconditionFailure("\(path) is no JSON") }
+        guard let data = FileManager.default.contents(atPath: path),
+            let json = try? JSONParser.parse([UInt8](data))
+        else {
+            preconditionFailure("\(path) is no JSON")
+        }
+
         return json
     }
 
@@ -18,18 +22,25 @@ enum FactsFile {
     private static let deviations: [String: String] = {
         var reasons: [String: String] = [:]
         for json in read("deviations.json")["deviations"]?.elements ?? [] {
-            for what in json["of"]?.elements ?? [] { reasons[what.text ?? ""] = json["why"]?.text ?? "" }
+            for what in json["of"]?.elements ?? [] {
+                reasons[what.text ?? ""] = json["why"]?.text ?? ""
+            }
         }
+
         return reasons
     }()
 
     /// Holds the simulation to a fact; what is listed as a deviation is a known issue.
     static func expect(_ id: String, _ holds: Bool, _ report: String) {
-        if holds { return }
+        if holds {
+            return
+        }
+
         guard let reason = deviations[id] else {
             Issue.record("\(id): \(report)")
             return
         }
+
         withKnownIssue("\(reason)") { Issue.record("\(id): \(report)") }
     }
 }

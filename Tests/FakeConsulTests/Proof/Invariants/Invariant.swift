@@ -14,8 +14,13 @@ protocol Invariant {
 }
 
 extension Invariant {
-    mutating func observe(_ observation: Observation, in cluster: Cluster) -> String? { nil }
-    mutating func answered(_ exchange: Exchange) -> String? { nil }
+    mutating func observe(_ observation: Observation, in cluster: Cluster) -> String? {
+        nil
+    }
+
+    mutating func answered(_ exchange: Exchange) -> String? {
+        nil
+    }
 }
 
 /// One read of a key that a client made.
@@ -37,23 +42,36 @@ final class InvariantWatch {
     private var invariants: [any Invariant]
     private(set) var violation: (name: String, text: String)?
 
-    init(_ invariants: [any Invariant]) { self.invariants = invariants }
+    init(_ invariants: [any Invariant]) {
+        self.invariants = invariants
+    }
 
     /// Every law there is.
     static var all: InvariantWatch {
         InvariantWatch([
-            OneLeaderATerm(), CommittedEntriesStay(), ServerStatesAgree(), AppliesInOrder(), LockHeldByOne(),
-            DefaultReadsNeverGoBack(), ConsistentReadsAreFresh(),
+            OneLeaderATerm(),
+            CommittedEntriesStay(),
+            ServerStatesAgree(),
+            AppliesInOrder(),
+            LockHeldByOne(),
+            DefaultReadsNeverGoBack(),
+            ConsistentReadsAreFresh(),
         ])
     }
 
-    func observe(_ observation: Observation, in cluster: Cluster) { judge { $0.observe(observation, in: cluster) } }
+    func observe(_ observation: Observation, in cluster: Cluster) {
+        judge { $0.observe(observation, in: cluster) }
+    }
 
-    func answered(_ exchange: Exchange) { judge { $0.answered(exchange) } }
+    func answered(_ exchange: Exchange) {
+        judge { $0.answered(exchange) }
+    }
 
     private func judge(_ body: (inout any Invariant) -> String?) {
         for index in invariants.indices where violation == nil {
-            if let text = body(&invariants[index]) { violation = (type(of: invariants[index]).name, text) }
+            if let text = body(&invariants[index]) {
+                violation = (type(of: invariants[index]).name, text)
+            }
         }
     }
 }

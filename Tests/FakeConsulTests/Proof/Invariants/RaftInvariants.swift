@@ -5,10 +5,12 @@
 /// Raft §5.2: at most one leader can be elected in a given term.
 struct OneLeaderATerm: Invariant {
     static let name = "one leader a term"
+
     private struct Election: Hashable {
         let datacenter: String
         let term: Term
     }
+
     private var leaders: [Election: Int] = [:]
 
     mutating func observe(_ observation: Observation, in cluster: Cluster) -> String? {
@@ -23,10 +25,12 @@ struct OneLeaderATerm: Invariant {
 /// Raft §5.4: what one server has applied is in the log of every later leader, and is what all others apply there.
 struct CommittedEntriesStay: Invariant {
     static let name = "committed entries are never lost"
+
     private struct Place: Hashable {
         let datacenter: String
         let index: LogIndex
     }
+
     private var terms: [Place: Term] = [:]
     private var last: [String: LogIndex] = [:]
 
@@ -41,12 +45,17 @@ struct CommittedEntriesStay: Invariant {
             return first == term ? nil : "agent \(agent) applied an entry of term \(term) at \(index), not \(first)"
         case .became(let agent, .leader, let term):
             let datacenter = cluster.agents[agent].identity.datacenter
-            guard let last = last[datacenter], let log = cluster.agents[agent].server?.raft.log else { return nil }
+            guard let last = last[datacenter],
+                let log = cluster.agents[agent].server?.raft.log
+            else {
+                return nil
+            }
             if log.snapshotIndex >= last || log.term(at: last) == terms[Place(datacenter: datacenter, index: last)] {
                 return nil
             }
             return "agent \(agent) leads in term \(term) without the committed entry \(last)"
-        default: return nil
+        default:
+            return nil
         }
     }
 }
@@ -58,16 +67,23 @@ struct AppliesInOrder: Invariant {
 
     mutating func observe(_ observation: Observation, in cluster: Cluster) -> String? {
         switch observation {
-        case .process(let agent, .dead): last[agent] = nil
+        case .process(let agent, .dead):
+            last[agent] = nil
         case .restored(let agent, let index):
-            if let before = last[agent], index < before { return "agent \(agent) went from \(before) back to \(index)" }
+            if let before = last[agent], index < before {
+                return "agent \(agent) went from \(before) back to \(index)"
+            }
             last[agent] = index
         case .applied(let agent, let index, _):
             let before = last[agent]
             last[agent] = index
-            if let before, index != before + 1 { return "agent \(agent) applied \(index) after \(before)" }
-        default: break
+            if let before, index != before + 1 {
+                return "agent \(agent) applied \(index) after \(before)"
+            }
+        default:
+            break
         }
+
         return nil
     }
 }

@@ -5,10 +5,12 @@
 /// Indexes of the default reads that one server answers its clients never go back.
 struct DefaultReadsNeverGoBack: Invariant {
     static let name = "indexes of default reads never go back"
+
     private struct Place: Hashable {
         let agent: Int
         let key: String
     }
+
     /// The highest index told, and the place of that answer in the order of all.
     private var told: [Place: [(answered: Int, index: UInt64)]] = [:]
 

@@ -17,10 +17,20 @@ struct ChaosRun {
     static let peace = Duration.seconds(120)
 
     init(
-        servers: Int, seed: UInt64, release: ConsulRelease = .standard, invariants: InvariantWatch = .all,
+        servers: Int,
+        seed: UInt64,
+        release: ConsulRelease = .standard,
+        invariants: InvariantWatch = .all,
         staleReads: Set<KVClients.ReadKind> = []
     ) {
-        lab = ClusterLab(servers: servers, clients: 1, seed: seed, release: release, invariants: invariants)
+        lab = ClusterLab(
+            servers: servers,
+            clients: 1,
+            seed: seed,
+            release: release,
+            invariants: invariants
+        )
+
         random = lab.random.fork("nemesis")
         lab.settle(0...2_000)
         clients = KVClients(lab, count: servers + 1, staleReads: staleReads)
@@ -33,16 +43,28 @@ struct ChaosRun {
             lab.run(for: random.duration(in: .milliseconds(100)..<(.milliseconds(2_500))))
             strike()
         }
-        if let violation = lab.invariants.violation { return report("\(violation.name): \(violation.text)") }
+
+        if let violation = lab.invariants.violation {
+            return report("\(violation.name): \(violation.text)")
+        }
+
         heal()
         lab.run(for: .seconds(2))
         clients.stop()
         let isAgreed = lab.wait(Self.peace, every: .milliseconds(500)) { clients.isIdle && lab.hasConverged } != nil
-        if let violation = lab.invariants.violation { return report("\(violation.name): \(violation.text)") }
-        guard isAgreed else { return report("no agreement \(Self.peace) after the last fault was healed") }
+
+        if let violation = lab.invariants.violation {
+            return report("\(violation.name): \(violation.text)")
+        }
+
+        guard isAgreed else {
+            return report("no agreement \(Self.peace) after the last fault was healed")
+        }
+
         if case .violated(let text) = LinearizabilityChecker.check(clients.history) {
             return report("not linearizable: \(text)")
         }
+
         return nil
     }
 
@@ -57,18 +79,37 @@ struct ChaosRun {
         let dead = lab.servers.filter { lab.cluster.links[MachineID($0)] == .dead }
         let frozen = lab.servers.filter { lab.cluster.links[MachineID($0)] == .frozen }
         switch random.below(16) {
-        case 0, 1: lab.crash(server)
-        case 2: if let leader = lab.leader { lab.crash(leader) }
-        case 3, 4, 5: for server in dead { lab.restart(server) }
-        case 6: lab.freeze(random.below(2) == 0 ? server : lab.leader ?? server)
-        case 7, 8: for server in frozen { lab.thaw(server) }
-        case 9: lab.partition([[lab.leader ?? server], lab.agents.filter { $0 != lab.leader ?? server }])
-        case 10, 11: cutAtRandom()
-        case 12, 13: lab.healLinks()
-        case 14: disturbLinks()
+        case 0, 1:
+            lab.crash(server)
+        case 2:
+            if let leader = lab.leader {
+                lab.crash(leader)
+            }
+        case 3, 4, 5:
+            for server in dead {
+                lab.restart(server)
+            }
+        case 6:
+            lab.freeze(random.below(2) == 0 ? server : lab.leader ?? server)
+        case 7, 8:
+            for server in frozen {
+                lab.thaw(server)
+            }
+        case 9:
+            lab.partition([[lab.leader ?? server], lab.agents.filter { $0 != lab.leader ?? server }])
+        case 10, 11:
+            cutAtRandom()
+        case 12, 13:
+            lab.healLinks()
+        case 14:
+            disturbLinks()
         default:
-            for server in dead { lab.restart(server) }
-            for server in frozen { lab.thaw(server) }
+            for server in dead {
+                lab.restart(server)
+            }
+            for server in frozen {
+                lab.thaw(server)
+            }
             lab.healLinks()
         }
     }
@@ -89,6 +130,7 @@ struct ChaosRun {
             random.below(2) == 0
             ? LinkQuality(latency: .milliseconds(5), jitter: .milliseconds(60), loss: Ratio(1, in: 10))
             : LinkQuality(latency: .milliseconds(1), jitter: .milliseconds(5), loss: Ratio(1, in: 4))
+
         lab.act { cluster in
             cluster.links.usual = quality
             cluster.topologyChanged()

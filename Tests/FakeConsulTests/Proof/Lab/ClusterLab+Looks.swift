@@ -4,7 +4,9 @@
 
 /// What is looked at from outside of all agents at once, without a request: it would cost time and change metrics.
 extension ClusterLab {
-    func isRunning(_ agent: Int) -> Bool { cluster.links[MachineID(agent)] == .running }
+    func isRunning(_ agent: Int) -> Bool {
+        cluster.links[MachineID(agent)] == .running
+    }
 
     /// The servers whose processes run.
     var liveServers: [Int] { servers.filter(isRunning) }
@@ -22,7 +24,9 @@ extension ClusterLab {
         return newest
     }
 
-    func term(of server: Int) -> Term { cluster.agents[server].server?.raft.term ?? 0 }
+    func term(of server: Int) -> Term {
+        cluster.agents[server].server?.raft.term ?? 0
+    }
 
     /// The leader that all of these servers see; nil where they do not agree.
     func agreedLeader(of servers: [Int]) -> Int? {
@@ -60,31 +64,46 @@ extension ClusterLab {
 
     /// Whether a server votes, by the leader's latest configuration.
     func isVoter(_ server: Int) -> Bool {
-        guard let leader, let raft = cluster.agents[leader].server?.raft,
+        guard let leader,
+            let raft = cluster.agents[leader].server?.raft,
             let id = cluster.agents[server].server?.raft.id
-        else { return false }
+        else {
+            return false
+        }
+
         return raft.membership.latest.servers.contains { $0.id == id && $0.suffrage == .voter }
     }
 
     /// The index that a server has applied.
-    func applied(_ server: Int) -> LogIndex { cluster.agents[server].server?.lastApplied ?? 0 }
+    func applied(_ server: Int) -> LogIndex {
+        cluster.agents[server].server?.lastApplied ?? 0
+    }
 
     /// All that run see each other alive.
     var allSeeAllAlive: Bool {
         let live = agents.filter(isRunning)
-        return live.allSatisfy { observer in live.allSatisfy { status(of: $0, seenBy: observer) == .alive } }
+        return live.allSatisfy { observer in
+            live.allSatisfy { status(of: $0, seenBy: observer) == .alive }
+        }
     }
 
     /// One leader, known to all servers that run; all have applied what it has committed, and their states are equal.
     var hasConverged: Bool {
-        guard let leader = agreedLeader(of: liveServers), let raft = cluster.agents[leader].server?.raft,
-            raft.commitIndex == raft.log.lastIndex, liveServers.allSatisfy({ applied($0) == raft.commitIndex })
-        else { return false }
+        guard let leader = agreedLeader(of: liveServers),
+            let raft = cluster.agents[leader].server?.raft,
+            raft.commitIndex == raft.log.lastIndex,
+            liveServers.allSatisfy({ applied($0) == raft.commitIndex })
+        else {
+            return false
+        }
+
         return Set(liveServers.map { digest(of: $0) }).count == 1
     }
 
     /// A hash of a server's whole state.
-    func digest(of server: Int) -> UInt64 { cluster.agents[server].server?.store.digest ?? 0 }
+    func digest(of server: Int) -> UInt64 {
+        cluster.agents[server].server?.store.digest ?? 0
+    }
 
     /// Lets a new cluster come to rest: all agree, all are in the catalog, and then for a random while more, so that
     /// timers are in no fixed relation to what comes.

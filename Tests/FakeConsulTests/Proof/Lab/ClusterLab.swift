@@ -24,8 +24,13 @@ final class ClusterLab {
 
     /// A cluster whose agents start now; `settle` lets them elect a leader.
     init(
-        servers: Int = 3, clients: Int = 2, multiplier: Int = 1, seed: UInt64, release: ConsulRelease = .standard,
-        json: String = "", invariants: InvariantWatch = InvariantWatch([])
+        servers: Int = 3,
+        clients: Int = 2,
+        multiplier: Int = 1,
+        seed: UInt64,
+        release: ConsulRelease = .standard,
+        json: String = "",
+        invariants: InvariantWatch = InvariantWatch([])
     ) {
         self.seed = seed
         self.invariants = invariants
@@ -38,78 +43,120 @@ final class ClusterLab {
             "consul_version": "\(release)"}
             \(json.isEmpty ? "" : ", " + json)}
             """
+
         guard let configuration = try? load(json: [text], facts: .bareMachine).configuration else {
             preconditionFailure("the configuration is refused: \(text)")
         }
+
         world = TestWorld(WorldPlan(configuration, seed: seed))
         cluster.observer = { [unowned self] observation in
             self.invariants.observe(observation, in: cluster)
-            for follow in onObservation { follow(observation) }
+            for follow in onObservation {
+                follow(observation)
+            }
         }
     }
 
     // MARK: Time
 
-    func run(for duration: Duration) { run(until: now + duration) }
+    func run(for duration: Duration) {
+        run(until: now + duration)
+    }
 
-    func run(until end: Instant) { world.embedded.advance(to: end) }
+    func run(until end: Instant) {
+        world.embedded.advance(to: end)
+    }
 
     /// Runs until the condition holds, which is asked every 20 ms, as the measurements were made.
     ///
     /// - Returns: how long it took; nil where it did not hold in time.
-    @discardableResult func wait(
-        _ limit: Duration, every step: Duration = .milliseconds(20), until condition: () -> Bool
+    @discardableResult
+    func wait(
+        _ limit: Duration,
+        every step: Duration = .milliseconds(20),
+        until condition: () -> Bool
     ) -> Duration? {
         let start = now
         while now - start <= limit {
-            if condition() { return now - start }
+            if condition() {
+                return now - start
+            }
             run(for: step)
         }
+
         return nil
     }
 
     /// Does something after a while.
-    func after(_ delay: Duration, _ work: @escaping () -> Void) { world.embedded.after(delay, work) }
+    func after(_ delay: Duration, _ work: @escaping () -> Void) {
+        world.embedded.after(delay, work)
+    }
 
     // MARK: Clients
 
     /// Sends a request and waits for its answer.
     func ask(
-        _ method: String, _ target: String, _ body: String = "", at agent: Int, within limit: Duration = .seconds(60)
+        _ method: String,
+        _ target: String,
+        _ body: String = "",
+        at agent: Int,
+        within limit: Duration = .seconds(60)
     ) -> Answer {
         var answer: Answer?
         let start = now
-        let id = world.send(method, target, body, at: agent) { [world] in answer = Answer($0, after: world.now - start)
+        let id = world.send(method, target, body, at: agent) { [world] in
+            answer = Answer($0, after: world.now - start)
         }
+
         if !world.wait(limit, until: { answer != nil }) {
             run(until: start + limit)
             world.hangUp(id)
         }
+
         return answer ?? Answer(nil, after: now - start)
     }
 
     /// Asks an agent a DNS question and waits for its answer. Returns nil if there is none in time.
-    func askDNS(_ name: String, _ type: DNSType = .a, at agent: Int, within limit: Duration = .seconds(60)) -> (
-        reply: DNSMessage, after: Duration
-    )? {
+    func askDNS(
+        _ name: String,
+        _ type: DNSType = .a,
+        at agent: Int,
+        within limit: Duration = .seconds(60)
+    ) -> (reply: DNSMessage, after: Duration)? {
         let start = now
         return world.embedded.ask(name, type, at: agent, within: limit).map { ($0, now - start) }
     }
 
     // MARK: Faults
 
-    func crash(_ agent: Int) { act { $0.crash($0.agents[agent]) } }
+    func crash(_ agent: Int) {
+        act { $0.crash($0.agents[agent]) }
+    }
+
     /// Starts an agent's process again; the program needs some time before the agent begins its work.
-    func start(_ agent: Int) { after(random.duration(in: Self.programStart)) { [unowned self] in restart(agent) } }
+    func start(_ agent: Int) {
+        after(random.duration(in: Self.programStart)) { [unowned self] in restart(agent) }
+    }
+
     /// Measured: until HTTP answers 0.11 to 0.28 s, until others see the agent 0.08 s at least.
     private static let programStart: Range<Duration> = .milliseconds(80)..<(.milliseconds(230))
 
-    func restart(_ agent: Int) { act { $0.restart($0.agents[agent]) } }
-    func freeze(_ agent: Int) { act { $0.freeze($0.agents[agent]) } }
-    func thaw(_ agent: Int) { act { $0.thaw($0.agents[agent]) } }
+    func restart(_ agent: Int) {
+        act { $0.restart($0.agents[agent]) }
+    }
+
+    func freeze(_ agent: Int) {
+        act { $0.freeze($0.agents[agent]) }
+    }
+
+    func thaw(_ agent: Int) {
+        act { $0.thaw($0.agents[agent]) }
+    }
 
     /// Agents of different groups do not hear each other.
-    func partition(_ groups: [[Int]]) { cut(.groups(groups.map { $0.map { MachineID($0) } })) }
+    func partition(_ groups: [[Int]]) {
+        cut(.groups(groups.map { $0.map { MachineID($0) } }))
+    }
 
     func cut(_ partition: LinkSet) {
         cuts.append(partition)

@@ -31,7 +31,9 @@ final class KVClients {
     /// A bug that the servers seem to have: reads are less than they say.
     private let staleReads: Set<ReadKind>
 
-    enum ReadKind: Hashable { case plain, consistent }
+    enum ReadKind: Hashable {
+        case plain, consistent
+    }
 
     /// - Parameter staleReads: which kinds of reads are answered stale by mistake.
     init(_ lab: ClusterLab, count: Int, staleReads: Set<ReadKind> = []) {
@@ -40,16 +42,24 @@ final class KVClients {
         random = lab.random.fork("clients")
         start = lab.now
         lab.onObservation.append { [unowned self] in follow($0) }
-        for client in 0..<count { think(client) }
+
+        for client in 0..<count {
+            think(client)
+        }
     }
 
     /// Has the clients stop; those that wait are answered still.
-    func stop() { isRunning = false }
+    func stop() {
+        isRunning = false
+    }
+
     var isIdle: Bool { underWay == 0 }
 
     private func think(_ client: Int) {
         lab.after(random.duration(in: .milliseconds(20)..<(.milliseconds(400)))) { [self] in
-            if isRunning { act(client) }
+            if isRunning {
+                act(client)
+            }
         }
     }
 
@@ -73,37 +83,57 @@ final class KVClients {
         written += 1
         let value = "v\(written)"
         let target = "/v1/kv/" + key
+
         switch random.below(12) {
-        case 0, 1, 2: ask(client, agent, key, .get, "GET", target + (staleReads.contains(.plain) ? "?stale" : ""))
+        case 0, 1, 2:
+            ask(client, agent, key, .get, "GET", target + (staleReads.contains(.plain) ? "?stale" : ""))
         case 3, 4:
             let mode = staleReads.contains(.consistent) ? "?stale" : "?consistent"
             ask(client, agent, key, .get, "GET", target + mode, isConsistent: true)
-        case 5, 6, 7: ask(client, agent, key, .put(value), "PUT", target, value)
+        case 5, 6, 7:
+            ask(client, agent, key, .put(value), "PUT", target, value)
         case 8:
             let index = told["\(client) \(key)"] ?? 0
             ask(client, agent, key, .cas(value, index: index), "PUT", target + "?cas=\(index)", value)
-        case 9: ask(client, agent, key, .delete, "DELETE", target)
-        default: lock(client, agent)
+        case 9:
+            ask(client, agent, key, .delete, "DELETE", target)
+        default:
+            lock(client, agent)
         }
     }
 
     /// Takes the lock, or gives it back; makes a session where the client has none.
     private func lock(_ client: Int, _ agent: Int) {
         guard let session = sessions[client] else {
-            return order(client, "PUT", "/v1/session/create", #"{"Node":"s1","LockDelay":"0s"}"#, at: agent) { [self] in
+            return order(
+                client,
+                "PUT",
+                "/v1/session/create",
+                #"{"Node":"s1","LockDelay":"0s"}"#,
+                at: agent
+            ) { [self] in
                 let parts = $0.split(separator: "\"", omittingEmptySubsequences: false)
-                if parts.count > 3, parts[1] == "ID" { sessions[client] = String(parts[3]) }
+                if parts.count > 3, parts[1] == "ID" {
+                    sessions[client] = String(parts[3])
+                }
             }
         }
+
         let word = random.below(3) == 0 ? "release" : "acquire"
         order(client, "PUT", "\(Self.lock)?\(word)=\(session)", "by \(client)", at: agent) { [self] in
-            if $0.contains("invalid session") { sessions[client] = nil }
+            if $0.contains("invalid session") {
+                sessions[client] = nil
+            }
         }
     }
 
     /// Something that is not in the history.
     private func order(
-        _ client: Int, _ method: String, _ target: String, _ body: String, at agent: Int,
+        _ client: Int,
+        _ method: String,
+        _ target: String,
+        _ body: String,
+        at agent: Int,
         then: @escaping (String) -> Void
     ) {
         underWay += 1
@@ -114,7 +144,10 @@ final class KVClients {
             think(client)
             then(text)
         }
-        let id = lab.world.send(method, target, body, at: agent) { response in end(response.map { $0.text } ?? "") }
+
+        let id = lab.world.send(method, target, body, at: agent) { response in
+            end(response.map { $0.text } ?? "")
+        }
         lab.after(.seconds(10)) { [lab] in
             guard !isOver else { return }
             lab.world.hangUp(id)
@@ -123,20 +156,35 @@ final class KVClients {
     }
 
     private func ask(
-        _ client: Int, _ agent: Int, _ key: String, _ action: KVHistory.Action, _ method: String, _ target: String,
-        _ body: String = "", isConsistent: Bool = false
+        _ client: Int,
+        _ agent: Int,
+        _ key: String,
+        _ action: KVHistory.Action,
+        _ method: String,
+        _ target: String,
+        _ body: String = "",
+        isConsistent: Bool = false
     ) {
         events += 1
         underWay += 1
         let question = Question(
-            client: client, key: key, agent: agent, isRead: action == .get, isConsistent: isConsistent,
-            ticket: history.invoke(action, key, by: client, at: lab.now - start), asked: events, askedAt: lab.now,
-            latestChange: latestChanges[KVKey(key)] ?? 0)
+            client: client,
+            key: key,
+            agent: agent,
+            isRead: action == .get,
+            isConsistent: isConsistent,
+            ticket: history.invoke(action, key, by: client, at: lab.now - start),
+            asked: events,
+            askedAt: lab.now,
+            latestChange: latestChanges[KVKey(key)] ?? 0
+        )
+
         var isOver = false
         let id = lab.world.send(method, target, body, at: agent) { [self] response in
             isOver = true
             answered(question, response)
         }
+
         lab.after(random.duration(in: .seconds(2)..<(.seconds(12)))) { [self] in
             guard !isOver else { return }
             lab.world.hangUp(id)
@@ -152,29 +200,45 @@ final class KVClients {
         answers += 1
         think(question.client)
         guard let response, response.status == .ok || response.status == .notFound else {
-            if question.isRead { history.drop(question.ticket) }
+            if question.isRead {
+                history.drop(question.ticket)
+            }
             return
         }
+
         // Leaders answer default reads from the state that they have (Consul's documented window): where that may be
         // old, the answers are no evidence.
         if question.isRead, !question.isConsistent, isDisputed(since: question.askedAt) {
             return history.drop(question.ticket)
         }
+
         history.complete(question.ticket, outcome(of: question, response), at: lab.now - start)
     }
 
     private func outcome(of question: Question, _ response: Response) -> KVHistory.Outcome {
         let text = response.text
         guard question.isRead else { return .done(text.hasPrefix("true")) }
+
         let index = response.headers[HTTPHeader(canonicalizing: "X-Consul-Index".utf8)].flatMap { UInt64($0) } ?? 0
         lab.invariants.answered(
             Exchange(
-                agent: question.agent, key: question.key, isConsistent: question.isConsistent, asked: question.asked,
-                answered: events, index: index, latestChange: question.latestChange))
-        guard response.status == .ok, let pair = (try? JSONParser.parse(response.body))?.elements.first else {
+                agent: question.agent,
+                key: question.key,
+                isConsistent: question.isConsistent,
+                asked: question.asked,
+                answered: events,
+                index: index,
+                latestChange: question.latestChange
+            )
+        )
+
+        guard response.status == .ok,
+            let pair = (try? JSONParser.parse(response.body))?.elements.first
+        else {
             told["\(question.client) \(question.key)"] = 0
             return .notFound
         }
+
         let modifyIndex = UInt64(pair["ModifyIndex"]?.integer ?? 0)
         told["\(question.client) \(question.key)"] = modifyIndex
         let value = (pair["Value"]?.text).flatMap { try? Base64.standard.decode($0) } ?? []
@@ -186,20 +250,31 @@ final class KVClients {
     private func follow(_ observation: Observation) {
         switch observation {
         case .applied(let agent, let index, _):
-            if disputedSince != nil { followLeaders() }
+            if disputedSince != nil {
+                followLeaders()
+            }
             guard let server = lab.cluster.agents[agent].server,
                 case .command(let command)? = server.raft.log[index]?.kind
-            else { return }
-            for key in command.keys { latestChanges[key] = max(latestChanges[key] ?? 0, changeIndex(of: key, server)) }
-        case .became, .process: followLeaders()
-        default: break
+            else {
+                return
+            }
+            for key in command.keys {
+                latestChanges[key] = max(latestChanges[key] ?? 0, changeIndex(of: key, server))
+            }
+        case .became, .process:
+            followLeaders()
+        default:
+            break
         }
     }
 
     private func followLeaders() {
-        let leaders = lab.servers.compactMap { server in
-            lab.cluster.links[MachineID(server)] == .dead ? nil : lab.cluster.agents[server].server
-        }.filter(\.isLeader)
+        let leaders = lab.servers
+            .compactMap { server in
+                lab.cluster.links[MachineID(server)] == .dead ? nil : lab.cluster.agents[server].server
+            }
+            .filter(\.isLeader)
+
         if leaders.count > 1 || leaders.contains(where: { $0.raft.commitIndex < $0.raft.firstOwnIndex }) {
             disputedSince = disputedSince ?? lab.now
         } else if let since = disputedSince {
@@ -209,7 +284,9 @@ final class KVClients {
     }
 
     /// As a read's answer would tell it: of a key that is gone the index is that of all keys.
-    private func changeIndex(of key: KVKey, _ server: Server) -> UInt64 { server.store.kv.pairs[key]?.modifyIndex ?? 0 }
+    private func changeIndex(of key: KVKey, _ server: Server) -> UInt64 {
+        server.store.kv.pairs[key]?.modifyIndex ?? 0
+    }
 
     private func isDisputed(since time: Instant) -> Bool {
         disputedSince != nil || disputes.contains { $0.upperBound >= time }

@@ -21,7 +21,9 @@ final class KeyWriter {
         write()
     }
 
-    func stop() { isRunning = false }
+    func stop() {
+        isRunning = false
+    }
 
     /// The time without a success around this moment; nil where there was none after it.
     func gap(around moment: Instant) -> Duration? {
@@ -31,9 +33,15 @@ final class KeyWriter {
 
     private func write() {
         guard isRunning else { return }
+
         number += 1
         let attempt = number
-        let id = lab.world.send("PUT", "/v1/kv/writer-\(agent)", "\(attempt)", at: agent) { [self] response in
+        let id = lab.world.send(
+            "PUT",
+            "/v1/kv/writer-\(agent)",
+            "\(attempt)",
+            at: agent
+        ) { [self] response in
             ended(attempt)
             if response?.status == .ok {
                 successes.append(lab.now)
@@ -41,6 +49,7 @@ final class KeyWriter {
                 texts[response.text, default: 0] += 1
             }
         }
+
         lab.after(patience) { [self] in
             guard attempt == number, !isOver(attempt) else { return }
             lab.world.hangUp(id)
@@ -49,7 +58,10 @@ final class KeyWriter {
     }
 
     private var over = 0
-    private func isOver(_ attempt: Int) -> Bool { over >= attempt }
+
+    private func isOver(_ attempt: Int) -> Bool {
+        over >= attempt
+    }
 
     private func ended(_ attempt: Int) {
         guard over < attempt else { return }

@@ -21,10 +21,12 @@ struct MatrixScene {
 
     init(_ place: EndpointMatrix.Place, in matrix: EndpointMatrix, withACLs: Bool = false) {
         let words = place.split(separator: "/").map(String.init)
-        let (state, role) = (words[0], words[1])
+        let state = words[0]
+        let role = words[1]
         let telemetry = #""telemetry": {"prometheus_retention_time": "1h"}, "connect": {"enabled": false}"#
         lab = ClusterLab(seed: 7, json: (withACLs ? Self.acl : "") + telemetry)
         lab.settle()
+
         // New servers cannot show their metrics as JSON yet.
         lab.run(for: .seconds(20))
         let leader = lab.leader ?? 0
@@ -34,25 +36,35 @@ struct MatrixScene {
         leaderAddress = lab.cluster.agents[leader].identity.serverAddress
         let hits = matrix.rows.filter { $0.cells[place]?.cache == "HIT" }.map(\.target)
         let view = "/v1/health/service/"
-        let isViewNew = matrix.rows.contains { $0.target.hasPrefix(view) && $0.cells[place]?.cache == "MISS" }
+        let isViewNew = matrix.rows.contains {
+            $0.target.hasPrefix(view) && $0.cells[place]?.cache == "MISS"
+        }
         let racing = matrix.rows.map(\.target).filter { isViewNew && $0.hasPrefix(view) }
         racingTargets = racing
         let remembered = hits.filter { !racing.contains($0) }
         session = Self.prepare(lab, agent, remembered)
+
         switch state {
         case "leaderdead":
             lab.crash(leader)
             lab.run(for: .milliseconds(100))
         case "noquorum":
-            for server in lab.servers where server != follower { lab.crash(server) }
+            for server in lab.servers where server != follower {
+                lab.crash(server)
+            }
             lab.run(for: .seconds(20))
         case "stepdown":
-            for server in lab.servers where server != leader { lab.crash(server) }
+            for server in lab.servers where server != leader {
+                lab.crash(server)
+            }
             lab.run(for: .seconds(20))
         case "allservers":
-            for server in lab.servers { lab.crash(server) }
+            for server in lab.servers {
+                lab.crash(server)
+            }
             lab.run(for: .seconds(20))
-        default: break
+        default:
+            break
         }
     }
 
@@ -64,7 +76,11 @@ struct MatrixScene {
         _ = lab.ask("PUT", "/v1/agent/service/register", web, at: agent)
         _ = lab.ask("PUT", "/v1/agent/service/register", #"{"ID":"new-N","Name":"new"}"#, at: agent)
         _ = lab.ask("PUT", "/v1/kv/seed", "seed", at: agent)
-        for target in remembered { _ = lab.ask("GET", target, at: agent) }
+
+        for target in remembered {
+            _ = lab.ask("GET", target, at: agent)
+        }
+
         let created = lab.ask("PUT", "/v1/session/create", #"{"TTL":"1h"}"#, at: agent).text
         lab.run(for: .seconds(5))
         let parts = created.split(separator: "\"", omittingEmptySubsequences: false)
@@ -104,34 +120,62 @@ struct MatrixScene {
     // MARK: Comparing
 
     func problems(
-        with answer: Answer?, to row: EndpointMatrix.Row, _ cell: EndpointMatrix.Cell, in matrix: EndpointMatrix
+        with answer: Answer?,
+        to row: EndpointMatrix.Row,
+        _ cell: EndpointMatrix.Cell,
+        in matrix: EndpointMatrix
     ) -> [String] {
         guard let answer, answer.response != nil else { return ["no answer"] }
-        if !cell.otherTexts.isEmpty, answer.status == 500, isOne(of: cell.otherTexts, answer.text, matrix) { return [] }
+
+        if !cell.otherTexts.isEmpty,
+            answer.status == 500,
+            isOne(of: cell.otherTexts, answer.text, matrix)
+        {
+            return []
+        }
+
         var problems: [String] = []
-        func expect(_ holds: Bool, _ problem: String) { if !holds { problems.append(problem) } }
+        func expect(_ holds: Bool, _ problem: String) {
+            if !holds {
+                problems.append(problem)
+            }
+        }
+
         expectEqual(
-            answer.status, cell.status, "status \(answer.status), not \(cell.status): \(answer.text.prefix(120))")
+            answer.status,
+            cell.status,
+            "status \(answer.status), not \(cell.status): \(answer.text.prefix(120))"
+        )
+
         guard problems.isEmpty else { return problems }
-        if !cell.texts.isEmpty { expect(isOne(of: cell.texts, answer.text, matrix), "text \(answer.text)") }
+
+        if !cell.texts.isEmpty {
+            expect(isOne(of: cell.texts, answer.text, matrix), "text \(answer.text)")
+        }
+
         let hold = cell.hold ?? 0...0.05
         expect(hold.contains(answer.seconds), "after \(answer.seconds) s, not \(hold)")
+
         if let known = cell.knownLeader {
             expectEqual(answer.header("X-Consul-Knownleader"), known, "KL is not \(known)")
         }
+
         if let contact = cell.lastContact {
             let value = answer.header("X-Consul-Lastcontact").flatMap { Int($0) }
             let isRight = contact == "zero" ? value == 0 : value.map { $0 > 0 || cell.knownLeader == "true" } ?? false
             expect(isRight, "last contact is \(value.map(String.init) ?? "missing"), not \(contact)")
         }
+
         if let cache = cell.cache, !racingTargets.contains(row.target) {
             expectEqual(answer.header("X-Cache"), cache, "X-Cache is not \(cache)")
         }
+
         switch cell.body {
         case "leader"?: expectEqual(answer.text, "\"\(leaderAddress)\"", "body \(answer.text)")
         case let body?: expectEqual(answer.text, body, "body \(answer.text)")
         case nil: break
         }
+
         return problems + headerProblems(answer, row)
     }
 
@@ -145,8 +189,11 @@ struct MatrixScene {
 
     private func headerProblems(_ answer: Answer, _ row: EndpointMatrix.Row) -> [String] {
         let expected = row.headers[answer.status] ?? []
-        let all = ["X-Consul-Index", "X-Consul-Knownleader", "X-Consul-Lastcontact", "X-Consul-Query-Backend"]
+        let all = [
+            "X-Consul-Index", "X-Consul-Knownleader", "X-Consul-Lastcontact", "X-Consul-Query-Backend",
+        ]
         guard answer.status == 200 || answer.status == 500 else { return [] }
+
         var problems = expected.filter { answer.header($0) == nil }.map { "no \($0)" }
         problems += (all + ["X-Consul-Effective-Consistency"]).filter { name in
             !expected.contains(name) && answer.header(name) != nil

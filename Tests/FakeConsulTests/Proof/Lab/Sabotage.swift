@@ -35,12 +35,20 @@ enum Sabotage: String, CaseIterable {
             case (.skippedApplies, .applied(let agent, let index, _)) where random.chance(Ratio(1, in: 20)):
                 guard let server = lab.cluster.agents[agent].server,
                     case .command(let command)? = server.raft.log[index]?.kind
-                else { return }
-                for key in command.keys { _ = server.store.kv.remove(key, index: server.store.kv.pairsIndex) }
+                else {
+                    return
+                }
+                for key in command.keys {
+                    _ = server.store.kv.remove(key, index: server.store.kv.pairsIndex)
+                }
             case (.doubleApplies, .applied(let agent, let index, let term)) where random.chance(Ratio(1, in: 50)):
-                lab.after(.zero) { [unowned lab] in lab.cluster.note(.applied(agent: agent, index: index, term: term)) }
-            case (.sharedLocks, .applied(let agent, let index, _)): Self.shareLock(agent, index, in: lab)
-            default: break
+                lab.after(.zero) { [unowned lab] in
+                    lab.cluster.note(.applied(agent: agent, index: index, term: term))
+                }
+            case (.sharedLocks, .applied(let agent, let index, _)):
+                Self.shareLock(agent, index, in: lab)
+            default:
+                break
             }
         }
     }
@@ -57,15 +65,22 @@ enum Sabotage: String, CaseIterable {
 
     private static func stand(after agent: Int, _ term: Term, in lab: ClusterLab) {
         let rival = lab.liveServers.first { server in
-            guard server != agent, let raft = lab.cluster.agents[server].server?.raft else { return false }
+            guard server != agent,
+                let raft = lab.cluster.agents[server].server?.raft
+            else {
+                return false
+            }
             return raft.role == .follower && raft.term == term - 1
         }
+
         guard let rival else { return }
         lab.act { $0.tell($0.agents[rival]) { $0.becomeCandidate(byTransfer: false) } }
     }
 
     private static func forgetVotes(in lab: ClusterLab) {
-        for agent in lab.cluster.serverAgents { agent.server?.raft.votedFor = nil }
+        for agent in lab.cluster.serverAgents {
+            agent.server?.raft.votedFor = nil
+        }
     }
 
     private static func forgetEntries(of agent: Int, in lab: ClusterLab) {
@@ -78,9 +93,13 @@ enum Sabotage: String, CaseIterable {
     private static func shareLock(_ agent: Int, _ index: LogIndex, in lab: ClusterLab) {
         guard let server = lab.cluster.agents[agent].server,
             case .command(.kv("lock", let wanted))? = server.raft.log[index]?.kind,
-            var pair = server.store.kv.pairs[wanted.key], !pair.session.isEmpty,
+            var pair = server.store.kv.pairs[wanted.key],
+            !pair.session.isEmpty,
             let other = server.store.sessions.all.first(where: { $0.id != pair.session })
-        else { return }
+        else {
+            return
+        }
+
         pair.session = other.id
         server.store.kv.put(pair, index: server.store.kv.pairsIndex)
     }

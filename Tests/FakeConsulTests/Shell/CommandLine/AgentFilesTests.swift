@@ -7,7 +7,8 @@ import Testing
 @testable import FakeConsul
 
 /// The files and programs that the configuration of an agent in a process of its own names.
-@Suite(.live) struct AgentFilesTests {
+@Suite(.live)
+struct AgentFilesTests {
     @Test func agent_runsWatches_andFollowsItsFiles() async throws {
         let folder = TemporaryDirectory()
         let script = """
@@ -22,6 +23,7 @@ import Testing
             "$0" reload
             echo "status $?"
             """
+
         let settings = """
             pid_file = "\(folder.path)/pid"
             watches = [{
@@ -31,11 +33,20 @@ import Testing
             }]
 
             """
+
         try Files.replace(folder.path + "/agent.hcl", with: Array(settings.utf8), syncs: false)
-        let run = ["run", "-dev", "-auto-reload-config", "-config-file=agent.hcl", "--", "sh", "-c", script]
-        let outcome = try await BuiltCommand.run(run + [BuiltCommand.path], in: URL(fileURLWithPath: folder.path))
+        let run = [
+            "run", "-dev", "-auto-reload-config", "-config-file=agent.hcl", "--", "sh", "-c", script,
+        ]
+        let outcome = try await BuiltCommand.run(
+            run + [BuiltCommand.path],
+            in: URL(fileURLWithPath: folder.path)
+        )
         expectEqual(outcome.output, "has a PID file\nthe watch saw 1 index\nlate\nstatus 1\n")
-        expect(outcome.errors, contains: "Error reloading: Unexpected response code: 500 (failed to parse agent.hcl: ")
+        expect(
+            outcome.errors,
+            contains: "Error reloading: Unexpected response code: 500 (failed to parse agent.hcl: "
+        )
         try expect(!Files.names(in: folder.path).contains("pid"))
     }
 }

@@ -24,23 +24,35 @@ enum BuiltCommand {
     ///   - input: the standard input.
     ///   - folder: where it runs; by default where the tests do.
     static func run(
-        _ arguments: [String], environment: [String: String] = [:], input: String = "", in folder: URL? = nil
+        _ arguments: [String],
+        environment: [String: String] = [:],
+        input: String = "",
+        in folder: URL? = nil
     ) async throws -> Outcome {
         let process = Process()
         process.executableURL = URL(fileURLWithPath: path)
         process.arguments = arguments
         process.environment = ProcessInfo.processInfo.environment.merging(environment) { $1 }
         process.currentDirectoryURL = folder ?? process.currentDirectoryURL
-        let (output, errors, source) = (Pipe(), Pipe(), Pipe())
-        (process.standardOutput, process.standardError) = (output, errors)
+        let output = Pipe()
+        let errors = Pipe()
+        let source = Pipe()
+        process.standardOutput = output
+        process.standardError = errors
         process.standardInput = source
+
         // Input and output fit into the pipes, so they can be written before the run and read after it.
         source.fileHandleForWriting.write(Data(input.utf8))
         try source.fileHandleForWriting.close()
         let status = try await withCheckedThrowingContinuation { continuation in
             process.terminationHandler = { continuation.resume(returning: $0.terminationStatus) }
-            do { try process.run() } catch { continuation.resume(throwing: error) }
+            do {
+                try process.run()
+            } catch {
+                continuation.resume(throwing: error)
+            }
         }
+
         let text = String(decoding: output.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
         let words = String(decoding: errors.fileHandleForReading.readDataToEndOfFile(), as: UTF8.self)
         return Outcome(status: status, output: text, errors: words)

@@ -5,12 +5,17 @@ import TestSupport
 import Testing
 
 /// The built command as its users run it.
-@Suite(.live) struct CommandLineTests {
+@Suite(.live)
+struct CommandLineTests {
     private typealias Outcome = BuiltCommand.Outcome
 
     private func run(_ arguments: [String], completing line: String? = nil) async throws -> Outcome {
         // Variables for Consul's own commands, which the others must not follow.
-        let environment = ["CONSUL_HTTP_TOKEN": "another", "CONSUL_HTTP_SSL": "true", "COMP_LINE": line ?? ""]
+        let environment = [
+            "CONSUL_HTTP_TOKEN": "another",
+            "CONSUL_HTTP_SSL": "true",
+            "COMP_LINE": line ?? "",
+        ]
         return try await BuiltCommand.run(arguments, environment: environment)
     }
 
@@ -26,7 +31,10 @@ import Testing
     }
 
     @Test func completion_suggestsCommandsAndFlags() async throws {
-        try await expectEqual(completions(of: "fake-consul r"), ["reload", "replay", "resource", "rtt", "run"])
+        try await expectEqual(
+            completions(of: "fake-consul r"),
+            ["reload", "replay", "resource", "rtt", "run"]
+        )
         try await expectEqual(completions(of: "fake-consul sim cr"), ["crash"])
         try await expectEqual(completions(of: "fake-consul sim slow leader -la"), ["-latency"])
         try await expectEqual(completions(of: "fake-consul agent -sim-se"), ["-sim-seed", "-sim-servers"])
@@ -40,19 +48,29 @@ import Testing
         let introduction = try require(old.range(of: "\n## ")).lowerBound
         var page = String(old[..<introduction])
         var commands = try await completions(of: "fake-consul ")
+
         for group in ["alerts", "scenario", "sim"] {
             commands += try await completions(of: "fake-consul \(group) ").map { "\(group) \($0)" }
         }
+
         for command in commands {
             let help = try await run(command.split(separator: " ").map(String.init) + ["-help"]).output
             // Those have a page of their own.
-            if help.hasPrefix("Usage: consul ") { continue }
+            if help.hasPrefix("Usage: consul ") {
+                continue
+            }
             page += "\n## \(command)\n\n```\n\(help)```\n"
         }
+
         if ProcessInfo.processInfo.environment["UPDATE_DOCUMENTS"] == "1" {
             try page.write(toFile: path, atomically: true, encoding: .utf8)
         }
-        expectEqual(page, old, "docs/commands.md is old: UPDATE_DOCUMENTS=1 swift test --filter commandsPage")
+
+        expectEqual(
+            page,
+            old,
+            "docs/commands.md is old: UPDATE_DOCUMENTS=1 swift test --filter commandsPage"
+        )
     }
 
     /// The schema of scenario files, which editors read.
@@ -62,8 +80,13 @@ import Testing
         if ProcessInfo.processInfo.environment["UPDATE_DOCUMENTS"] == "1" {
             try schema.write(toFile: path, atomically: true, encoding: .utf8)
         }
+
         let old = try String(contentsOfFile: path, encoding: .utf8)
-        expectEqual(schema, old, "docs/scenario.schema.json is old: UPDATE_DOCUMENTS=1 swift test --filter schema")
+        expectEqual(
+            schema,
+            old,
+            "docs/scenario.schema.json is old: UPDATE_DOCUMENTS=1 swift test --filter schema"
+        )
     }
 
     // MARK: Running
@@ -74,6 +97,7 @@ import Testing
         expectEqual(failed.status, 7)
         expect(failed.errors, contains: "-sim-seed")
         try await expectEqual(script("kill -TERM $$").status, 143)
+
         let unknown = try await run(["run", "--", "no-such-command"])
         expectEqual(unknown.status, 127)
         expect(unknown.errors, contains: "executable file not found")
@@ -83,7 +107,12 @@ import Testing
     @Test func run_withSeveralReleases_saysWhatBreaks() async throws {
         let outcome = try await script(#""$0" kv put 'red ' x"#, "-sim-consul-version=1.22,1.16")
         expectEqual(outcome.status, 1, "\(outcome)")
-        for words in ["1.16.4  passed ", "1.22.0  failed with status 1 ", "PUT /v1/kv/red%20: 200, now 500: "] {
+
+        for words in [
+            "1.16.4  passed ",
+            "1.22.0  failed with status 1 ",
+            "PUT /v1/kv/red%20: 200, now 500: ",
+        ] {
             expect(outcome.errors.contains(words), "\(outcome)")
         }
     }
@@ -92,15 +121,24 @@ import Testing
         let early = try await run(["scenario", "run", "leader-loss", "--", "true"])
         expectEqual(early.status, 1, "\(early)")
         expect(early.errors, contains: "before the first step", "\(early)")
+
         let held = try await run(["scenario", "run", "leader-loss", "--", "sleep", "7"])
         expectEqual(held.status, 0, "\(held)")
-        let failed = try await run(["scenario", "run", "leader-loss", "--", "sh", "-c", "sleep 6; exit 7"])
+
+        let failed = try await run([
+            "scenario", "run", "leader-loss", "--", "sh", "-c", "sleep 6; exit 7",
+        ])
         expectEqual(failed.status, 2, "\(failed)")
         expect(failed.errors, contains: "-seed 1 -- sh -c 'sleep 6; exit 7'", "\(failed)")
     }
 
     @Test func run_setsTheAddresses_forItsCommand() async throws {
-        let outcome = try await script("env | grep ^CONSUL_ | sort", "-sim-servers=3", "-sim-token=secret")
+        let outcome = try await script(
+            "env | grep ^CONSUL_ | sort",
+            "-sim-servers=3",
+            "-sim-token=secret"
+        )
+
         let names = outcome.output.split(separator: "\n").map { $0.prefix { $0 != "=" } }
         expectEqual(names, ["CONSUL_DNS_ADDR", "CONSUL_HTTP_ADDR", "CONSUL_SIM_ADDR", "CONSUL_SIM_TOKEN"])
         expectEqual(outcome.status, 0)
@@ -132,11 +170,18 @@ import Testing
             kill -USR2 $! && kill -USR1 $! && saw "consul.$(uname -n).server.isLeader': 1.000" metrics && echo metrics
             kill -INT $! && wait $!; cat log
             """
+
         let folder = TemporaryDirectory()
         defer { withExtendedLifetime(folder) {} }
         let outcome = try await BuiltCommand.run(
-            ["run", "--", "sh", "-c", story, BuiltCommand.path], in: URL(fileURLWithPath: folder.path))
-        expect(outcome.output, contains: "It is neither read nor changed: files=d/raft/raft.db", "\(outcome)")
+            ["run", "--", "sh", "-c", story, BuiltCommand.path],
+            in: URL(fileURLWithPath: folder.path)
+        )
+        expect(
+            outcome.output,
+            contains: "It is neither read nor changed: files=d/raft/raft.db",
+            "\(outcome)"
+        )
         expect(outcome.output, hasPrefix: "metrics\n")
         expect(outcome.output, contains: "Caught: signal=interrupt")
     }
@@ -149,6 +194,7 @@ import Testing
         let replay = try await run(["replay", file])
         expectEqual(replay.status, 0, "\(replay)")
         expect(replay.output, contains: "The same happened", "\(replay)")
+
         let part = try await run(["replay", "-until-trace", "process", "-until=1h", file])
         expectEqual(part.status, 0, "\(part)")
         try await expect(run(["replay", BuiltCommand.path]).errors, contains: "not a recording")
@@ -156,7 +202,8 @@ import Testing
 
     @Test func sim_works_whenTheLeaderIsDown() async throws {
         let outcome = try await script(
-            #""$0" sim crash leader && "$0" sim restart all && "$0" sim heal && "$0" sim status"#)
+            #""$0" sim crash leader && "$0" sim restart all && "$0" sim heal && "$0" sim status"#
+        )
         expectEqual(outcome.status, 0, "\(outcome)")
         expect(outcome.output, contains: "running", "\(outcome)")
         expectEqual(outcome.errors, "")
@@ -175,11 +222,14 @@ import Testing
 
     @Test func sim_refusesWithTheReason() async throws {
         let refusals = [
-            ("resume all", "nothing to resume"), ("gray all -error a -stall forever", "either error or stall"),
-            ("fail nonsense", "index-goes-back"), ("crash s7", "the agents are"),
+            ("resume all", "nothing to resume"),
+            ("gray all -error a -stall forever", "either error or stall"),
+            ("fail nonsense", "index-goes-back"),
+            ("crash s7", "the agents are"),
             ("status -sim-addr $CONSUL_HTTP_ADDR", "is an agent, not the simulation"),
             ("status -sim-addr 127.0.0.1:1", "CONSUL_SIM_ADDR"),
         ]
+
         for (arguments, words) in refusals {
             let outcome = try await script("\"$0\" sim \(arguments)")
             expectEqual(outcome.status, 1, "\(arguments): \(outcome)")

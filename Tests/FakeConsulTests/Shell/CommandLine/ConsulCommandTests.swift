@@ -8,17 +8,22 @@ import Testing
 
 /// Consul's own commands where `CommandContractTests` has no recording: how they reach an agent, and what they do with
 /// files.
-@Suite(.live) struct ConsulCommandTests {
+@Suite(.live)
+struct ConsulCommandTests {
     private let folder = TemporaryDirectory()
     private static let secret = "e95b599e-166e-7d80-08ad-aee76e7ddf19"
 
     /// Runs a command in the folder, with or without an agent that its environment names.
-    private func run(_ arguments: [String], at consul: FakeConsul? = nil, environment: [String: String] = [:])
-        async throws -> BuiltCommand.Outcome
-    {
+    private func run(
+        _ arguments: [String],
+        at consul: FakeConsul? = nil,
+        environment: [String: String] = [:]
+    ) async throws -> BuiltCommand.Outcome {
         try await BuiltCommand.run(
-            arguments, environment: ["CONSUL_HTTP_ADDR": consul?.address ?? ""].merging(environment) { $1 },
-            in: URL(fileURLWithPath: folder.path))
+            arguments,
+            environment: ["CONSUL_HTTP_ADDR": consul?.address ?? ""].merging(environment) { $1 },
+            in: URL(fileURLWithPath: folder.path)
+        )
     }
 
     private func startWithACLs() async throws -> FakeConsul {
@@ -28,13 +33,18 @@ import Testing
 
     // MARK: Reaching an agent
 
-    @Test(.enabled(if: TLSFixtures.hasLibrary)) func certificatesOfTheTLSCommands_serveHTTPS() async throws {
+    @Test(.enabled(if: TLSFixtures.hasLibrary))
+    func certificatesOfTheTLSCommands_serveHTTPS() async throws {
         for command in ["ca create", "cert create -server", "cert create -client"] {
             let outcome = try await run(["tls"] + command.split(separator: " ").map(String.init))
             expectEqual(outcome.status, 0, "\(outcome)")
         }
+
         expectEqual(folder.permissions(of: "dc1-server-consul-0-key.pem"), 0o600)
-        try await expectEqual(run(["tls", "ca", "create"]).errors, "consul-agent-ca.pem already exists.\n")
+        try await expectEqual(
+            run(["tls", "ca", "create"]).errors,
+            "consul-agent-ca.pem already exists.\n"
+        )
 
         let server = folder.path + "/dc1-server-consul-0"
         let consul = try await FakeConsul.start(
@@ -42,38 +52,55 @@ import Testing
                 ports { https = 0 grpc = -1 }
                 tls { defaults { ca_file = "\(folder.path)/consul-agent-ca.pem" verify_incoming = true
                   cert_file = "\(server).pem" key_file = "\(server)-key.pem" } }
-                """)
+                """
+        )
+
         let address = try require(consul.agents[0].httpsAddress)
         let client = ["-client-cert=dc1-client-consul-0.pem", "-client-key=dc1-client-consul-0-key.pem"]
         let put = ["kv", "put", "-http-addr=https://" + address] + client
         let written = try await run(put + ["-ca-file=consul-agent-ca.pem", "a", "b"])
         expectEqual(written.output, "Success! Data written to: a\n", "\(written)")
         await expectEqual(consul.kv.get("a")?.text, "b")
-        try await expect(run(put + ["a", "c"]).errors, hasSuffix: "certificate signed by unknown authority\n")
+        try await expect(
+            run(put + ["a", "c"]).errors,
+            hasSuffix: "certificate signed by unknown authority\n"
+        )
+
         let mistakes = [
             (address, "Unexpected response code: 400 (Client sent an HTTP request to an HTTPS server.)\n"),
             ("https://" + consul.address, "http: server gave HTTP response to HTTPS client\n"),
         ]
+
         for (address, words) in mistakes {
             try await expect(run(["kv", "get", "-http-addr=" + address, "a"]).errors, hasSuffix: words)
         }
+
         await consul.stop()
     }
 
     /// All of these commands accept `-stale`, but Consul's send it only for some.
     @Test func withoutALeader_onlyCommandsThatSendStale_succeed() async throws {
         let sendingStale = [
-            "kv get a", "kv export a", "operator raft list-peers", "operator autopilot get-config",
+            "kv get a",
+            "kv export a",
+            "operator raft list-peers",
+            "operator autopilot get-config",
             "connect ca get-config",
         ]
+
         let ignoringStale = [
-            "catalog services", "catalog nodes", "config list -kind=mesh", "config read -kind=mesh -name=mesh",
+            "catalog services",
+            "catalog nodes",
+            "config list -kind=mesh",
+            "config read -kind=mesh -name=mesh",
             "intention list",
         ]
+
         let commands = (sendingStale + ignoringStale).map { command in
             let arguments = command.hasSuffix(" a") ? command.dropLast(2) + " -stale a" : command + " -stale"
             return #"(echo "\#(command): $("$0" \#(arguments) 2>&1 | grep -c 'No cluster leader')") &"#
         }
+
         let setup = #""$0" kv put a b && "$0" sim fail no-leader && "$0" sim advance 30s || exit 1"#
         let script = ([setup] + commands + ["wait"]).joined(separator: "\n")
         let outcome = try await run([
@@ -91,7 +118,14 @@ import Testing
         defer { unlink(socket) }
         let script = #"echo "$CONSUL_HTTP_ADDR" && "$0" kv put a b && "$0" kv get a"#
         let outcome = try await run([
-            "run", "-hcl", "addresses { http = \"unix://\(socket)\" }", "--", "sh", "-c", script, BuiltCommand.path,
+            "run",
+            "-hcl",
+            "addresses { http = \"unix://\(socket)\" }",
+            "--",
+            "sh",
+            "-c",
+            script,
+            BuiltCommand.path,
         ])
         expectEqual(outcome.output, "unix://\(socket)\nSuccess! Data written to: a\nb\n", "\(outcome)")
     }
@@ -101,11 +135,13 @@ import Testing
             ("127.0.0.1:1", #"Get "http://127.0.0.1:1/v1/kv/a": dial tcp 127.0.0.1:1: connect: connection refused"#),
             ("unix:///none", #"Get "http://localhost/v1/kv/a": dial unix /none: connect: no such file or directory"#),
         ]
+
         for (address, words) in cases {
             let outcome = try await run(["kv", "get", "-http-addr", address, "a"])
             expectEqual(outcome.status, 1)
             expectEqual(outcome.errors, "Error querying Consul agent: \(words)\n")
         }
+
         let outcome = try await run(["members"], environment: ["CONSUL_HTTP_ADDR": "ftp://localhost"])
         expectEqual(outcome.errors, "Error connecting to Consul agent: Unknown protocol scheme: ftp\n")
     }
@@ -113,7 +149,8 @@ import Testing
     @Test func environment_isRefusedAsConsulDoes() async throws {
         let consul = try await FakeConsul.start()
         folder.write(Array("no certificate".utf8), to: "text")
-        let (address, missing) = (consul.address, ": open none: no such file or directory\n")
+        let address = consul.address
+        let missing = ": open none: no such file or directory\n"
         let port = address.split(separator: ":")[1]
         let warning =
             #" [WARN]  consul-api: could not parse CONSUL_HTTP_SSL: error="strconv.ParseBool: parsing "#
@@ -130,14 +167,24 @@ import Testing
             (["CONSUL_HTTP_TOKEN_FILE": "none"], "Error loading token file none " + missing),
             (["CONSUL_HTTP_SSL": "maybe"], warning),
         ]
+
         for (environment, errors) in cases {
             let outcome = try await run(["catalog", "nodes"], at: consul, environment: environment)
             expect(outcome.errors, hasSuffix: errors, "\(environment): \(outcome)")
             expectEqual(outcome.status, environment["CONSUL_HTTP_SSL"] == nil ? 1 : 0, "\(environment)")
         }
+
         // The agent redirects from `//v1/...`, and a client repeats a write as a read.
-        let write = try await run(["kv", "put", "a", "b"], environment: ["CONSUL_HTTP_ADDR": "http://\(address)/"])
-        expect(write.errors, hasPrefix: "Error! Failed writing data: Unexpected response code: 404", "\(write)")
+        let write = try await run(
+            ["kv", "put", "a", "b"],
+            environment: ["CONSUL_HTTP_ADDR": "http://\(address)/"]
+        )
+        expect(
+            write.errors,
+            hasPrefix: "Error! Failed writing data: Unexpected response code: 404",
+            "\(write)"
+        )
+
         await consul.stop()
     }
 
@@ -152,18 +199,27 @@ import Testing
         let consul = try await startWithACLs()
         folder.write(Array(" \(Self.secret)\n".utf8), to: "good")
         folder.write(Array("none".utf8), to: "bad")
-        let (file, token) = ("CONSUL_HTTP_TOKEN_FILE", "CONSUL_HTTP_TOKEN")
+        let file = "CONSUL_HTTP_TOKEN_FILE"
+        let token = "CONSUL_HTTP_TOKEN"
         let cases: [(flags: [String], environment: [String: String], isGood: Bool)] = [
             (["-token-file=good", "-token=none"], [file: "bad", token: "none"], true),
-            (["-token=\(Self.secret)"], [file: "bad", token: "none"], true), ([], [file: "good", token: "none"], true),
+            (["-token=\(Self.secret)"], [file: "bad", token: "none"], true),
+            ([], [file: "good", token: "none"], true),
             (["-token=none"], [file: "good", token: Self.secret], false),
             (["-token-file=bad"], [token: Self.secret], false),
         ]
+
         for (flags, environment, isGood) in cases {
-            let outcome = try await run(["kv", "put"] + flags + ["a", "b"], at: consul, environment: environment)
+            let outcome = try await run(
+                ["kv", "put"] + flags + ["a", "b"],
+                at: consul,
+                environment: environment
+            )
+
             let refusal = "Error! Failed writing data: Unexpected response code: 403 (ACL not found)\n"
             expectEqual(outcome.errors, isGood ? "" : refusal, "\(flags) \(environment)")
         }
+
         await consul.stop()
     }
 
@@ -172,8 +228,12 @@ import Testing
         let consul = try await FakeConsul.start()
         _ = try await run(["kv", "put", "a/b", "1"], at: consul)
         try await expectEqual(run(["kv", "get", "a//b"], at: consul).output, "1\n")
-        try await expectEqual(run(["kv", "put", "a//b", "2"], at: consul).output, "Success! Data written to: a//b\n")
+        try await expectEqual(
+            run(["kv", "put", "a//b", "2"], at: consul).output,
+            "Success! Data written to: a//b\n"
+        )
         await expectEqual(consul.kv.get("a/b")?.text, "1")
+
         await consul.stop()
     }
 
@@ -183,9 +243,17 @@ import Testing
         let imported = try await run(["kv", "import", "-prefix=a/", pairs], at: consul)
         expectEqual(imported.output, "Imported: a/b/c/\nImported: a/d\n", "\(imported)")
         await expectEqual(consul.kv.get("a/b/c/")?.text, "1")
-        try await expect(run(["kv", "import", "{}"], at: consul).errors, hasPrefix: "Cannot unmarshal data: json: ")
-        let refused = try await run(["kv", "import", "-prefix=/a", #"[{"key":"b","value":""}]"#], at: consul)
+        try await expect(
+            run(["kv", "import", "{}"], at: consul).errors,
+            hasPrefix: "Cannot unmarshal data: json: "
+        )
+
+        let refused = try await run(
+            ["kv", "import", "-prefix=/a", #"[{"key":"b","value":""}]"#],
+            at: consul
+        )
         expect(refused.errors, hasSuffix: "Invalid key. Key must not begin with a '/': /a/b\n")
+
         await consul.stop()
     }
 
@@ -200,7 +268,9 @@ import Testing
         await expectEqual(consul.kv.list().map(\.text), ["-5"])
         try await expectEqual(
             run(["kv", "put", "/a", "b"], at: consul).errors,
-            "Error! Failed writing data: Invalid key. Key must not begin with a '/': /a\n")
+            "Error! Failed writing data: Invalid key. Key must not begin with a '/': /a\n"
+        )
+
         await consul.stop()
     }
 
@@ -218,7 +288,8 @@ import Testing
             ["connect", "proxy", "-service=a", "-upstream=x"],
             #"invalid value "x" for flag -upstream: Upstream value should be name:addr in "x""#
         ),
-    ]) func brokenFlags_areRefusedInGosWords(_ arguments: [String], _ words: String) async throws {
+    ])
+    func brokenFlags_areRefusedInGosWords(_ arguments: [String], _ words: String) async throws {
         let outcome = try await run(arguments)
         expectEqual(outcome.status, 1, "\(outcome)")
         expect(outcome.errors, hasPrefix: words + "\nUsage:\n", "\(outcome)")
@@ -226,16 +297,23 @@ import Testing
 
     @Test(arguments: [
         (
-            ["tls", "ca", "create", "-days=x"], "Failed to parse args: ",
+            ["tls", "ca", "create", "-days=x"],
+            "Failed to parse args: ",
             #"invalid value "x" for flag -days: parse error"#
-        ), (["tls", "cert", "create", "-bogus"], "Failed to parse args: ", "flag provided but not defined: -bogus"),
+        ),
+        (["tls", "cert", "create", "-bogus"], "Failed to parse args: ", "flag provided but not defined: -bogus"),
         (["validate", "-bogus"], "", "flag provided but not defined: -bogus"),
         (
-            ["operator", "autopilot", "set-config", "-cleanup-dead-servers=x"], "Failed to parse args: ",
+            ["operator", "autopilot", "set-config", "-cleanup-dead-servers=x"],
+            "Failed to parse args: ",
             #"invalid boolean value "x" for -cleanup-dead-servers: strconv.ParseBool: parsing "x": invalid syntax"#
         ),
-    ]) func someCommands_repeatWhyTheyRefuseFlags(_ arguments: [String], _ prefix: String, _ words: String) async throws
-    {
+    ])
+    func someCommands_repeatWhyTheyRefuseFlags(
+        _ arguments: [String],
+        _ prefix: String,
+        _ words: String
+    ) async throws {
         let outcome = try await run(arguments)
         expectEqual(outcome.status, 1, "\(outcome)")
         expect(outcome.errors, hasPrefix: words + "\nUsage:\n", "\(outcome)")
@@ -248,15 +326,22 @@ import Testing
         let consul = try await FakeConsul.start()
         let bytes = (0..<100_000).map { UInt8(truncatingIfNeeded: $0 &* $0 >> 3) }
         await expect(consul.kv.put("bytes", bytes: bytes, flags: 7))
+
         let saved = try await run(["snapshot", "save", "s.snap"], at: consul)
         expect(saved.output, hasPrefix: "Saved and verified snapshot to index ", "\(saved)")
+
         await consul.kv.put("bytes", "others")
         await consul.kv.put("new", "value")
-        try await expectEqual(run(["snapshot", "restore", "s.snap"], at: consul).output, "Restored snapshot\n")
+        try await expectEqual(
+            run(["snapshot", "restore", "s.snap"], at: consul).output,
+            "Restored snapshot\n"
+        )
+
         let pairs = await consul.kv.list()
         expectEqual(pairs.map(\.key), ["bytes"])
         expectEqual(pairs.first?.value, bytes)
         expectEqual(pairs.first?.flags, 7)
+
         await consul.stop()
     }
 
@@ -266,47 +351,79 @@ import Testing
             services { name = "web" port = 80 tags = ["a"] check { id = "up" ttl = "1h" status = "passing" } }
             services { id = "db-1" name = "db" port = 5432 meta { some_key = "x" } }
             """
+
         folder.write(Array(text.utf8), to: "services.hcl")
         let registered = try await run(["services", "register", "services.hcl"], at: consul)
-        expectEqual(registered.output, "Registered service: web\nRegistered service: db\n", "\(registered)")
+        expectEqual(
+            registered.output,
+            "Registered service: web\nRegistered service: db\n",
+            "\(registered)"
+        )
+
         let services = try JSONValue(parsing: await consul.send("GET", "/v1/agent/services").body)
         expectEqual(services["web"]?["Port"], .number("80"))
         expectEqual(services["web"]?["Tags"], .array([.string("a")]))
         expectEqual(services["db-1"]?["Meta"]?["some_key"], .string("x"))
+
         try await consul.wait(for: .healthy("web"), within: .seconds(60))
         await expect(consul.send("GET", "/v1/health/checks/web").text, contains: #""CheckID": "up""#)
+
         let removed = try await run(["services", "deregister", "services.hcl"], at: consul)
-        expectEqual(removed.output, "Deregistered service: web\nDeregistered service: db-1\n", "\(removed)")
+        expectEqual(
+            removed.output,
+            "Deregistered service: web\nDeregistered service: db-1\n",
+            "\(removed)"
+        )
         await expectEqual(consul.send("GET", "/v1/agent/services").text, "{}")
+
         await consul.stop()
     }
 
     @Test func newToken_isReadAsItWasPrinted() async throws {
         let consul = try await startWithACLs()
         let environment = ["CONSUL_HTTP_TOKEN": Self.secret]
-        let create = ["acl", "token", "create", "-format=json", "-policy-name=global-management", "-description=Ours"]
+        let create = [
+            "acl",
+            "token",
+            "create",
+            "-format=json",
+            "-policy-name=global-management",
+            "-description=Ours",
+        ]
+
         let created = try await run(create, at: consul, environment: environment).output
         let token = try JSONValue(parsing: Array(created.utf8))
-        let (id, secret) = (token["AccessorID"]?.text ?? "", token["SecretID"]?.text ?? "")
+        let id = token["AccessorID"]?.text ?? ""
+        let secret = token["SecretID"]?.text ?? ""
         let read = ["acl", "token", "read", "-format=json", "-accessor-id=" + id]
         try await expectEqual(run(read, at: consul, environment: environment).output, created)
         expectEqual(token["Description"], .string("Ours"))
         await expect(consul.first.bearing(secret).kv.put("a", "b"))
+
         await consul.stop()
     }
 
     /// The rules of identities follow from their names, whatever release the agent and the command have.
-    @Test(arguments: ["1.16", "1.22"]) func expandedToken_hasTheRulesOfItsIdentities(_ release: String) async throws {
+    @Test(arguments: ["1.16", "1.22"])
+    func expandedToken_hasTheRulesOfItsIdentities(_ release: String) async throws {
         let consul = try await startWithACLs()
         let environment = ["CONSUL_HTTP_TOKEN": Self.secret, ConsulRelease.variable: release]
         let identities = ["-service-identity=web", "-node-identity=n1:dc1"]
         let created = try await run(
-            ["acl", "token", "create", "-format=json"] + identities, at: consul, environment: environment)
+            ["acl", "token", "create", "-format=json"] + identities,
+            at: consul,
+            environment: environment
+        )
+
         let id = try require(JSONValue.reading(Array(created.output.utf8))?.text("AccessorID"))
         let read = try await run(
-            ["acl", "token", "read", "-expanded", "-id=" + id], at: consul, environment: environment)
+            ["acl", "token", "read", "-expanded", "-id=" + id],
+            at: consul,
+            environment: environment
+        )
         expect(read.output, contains: "service \"web-sidecar-proxy\" {", "\(read)")
         expect(read.output, contains: "node \"n1\" {", "\(read)")
+
         await consul.stop()
     }
 }

@@ -7,7 +7,8 @@ import Testing
 @testable import FakeConsul
 
 /// The client with which commands ask an agent, and wait.
-@Suite(.live) struct AgentClientTests {
+@Suite(.live)
+struct AgentClientTests {
     @Test func answer_comesWhole_alsoFromBelowAPath() throws {
         let server = try TestHTTPServer()
         let client = try AgentClient(address: "http://127.0.0.1:\(server.port)/proxy")
@@ -17,6 +18,7 @@ import Testing
         expectEqual(answer.header("content-length"), "14")
         expectEqual(client.url(of: "/a"), "http://127.0.0.1:\(server.port)/proxy/a")
         try expectEqual(client.redirected.send("GET", "/a").text, "GET /a 0")
+
         server.stop()
     }
 
@@ -31,16 +33,27 @@ import Testing
 
     @Test func proxy_isTheOneThatGoWouldTake() throws {
         let environment = [
-            "http_proxy": "proxy:3128", "HTTPS_PROXY": "http://me@[::1]",
+            "http_proxy": "proxy:3128",
+            "HTTPS_PROXY": "http://me@[::1]",
             "NO_PROXY": "10.0.0.0/8, .inside.example,db.example:80, 192.0.2.7,*.wild.example",
         ]
+
         let cases: [(target: String, usesTLS: Bool, proxy: String?)] = [
-            ("consul.example:8500", false, "proxy:3128"), ("consul.example:8501", true, "[::1]:80"),
-            ("localhost:8500", false, nil), ("127.0.0.9:8500", false, nil), ("10.1.2.3:8500", false, nil),
-            ("a.inside.example:1", false, nil), ("inside.example:1", false, "proxy:3128"),
-            ("DB.example:80", false, nil), ("x.db.example:80", false, nil), ("db.example:81", false, "proxy:3128"),
-            ("192.0.2.7:1", true, nil), ("192.0.2.8:1", false, "proxy:3128"), ("a.wild.example:1", false, nil),
+            ("consul.example:8500", false, "proxy:3128"),
+            ("consul.example:8501", true, "[::1]:80"),
+            ("localhost:8500", false, nil),
+            ("127.0.0.9:8500", false, nil),
+            ("10.1.2.3:8500", false, nil),
+            ("a.inside.example:1", false, nil),
+            ("inside.example:1", false, "proxy:3128"),
+            ("DB.example:80", false, nil),
+            ("x.db.example:80", false, nil),
+            ("db.example:81", false, "proxy:3128"),
+            ("192.0.2.7:1", true, nil),
+            ("192.0.2.8:1", false, "proxy:3128"),
+            ("a.wild.example:1", false, nil),
         ]
+
         for (target, usesTLS, proxy) in cases {
             let found = try HTTPProxy.configured(for: target, usesTLS: usesTLS) { environment[$0] }
             expectEqual(found?.address, proxy, target)
@@ -53,30 +66,34 @@ import Testing
         var count = 0
         let client = try AgentClient(address: "127.0.0.1:\(server.port)")
         try expectEqual(client.send("GET", "/big").body.count, 8 << 20)
+
         let answer = try client.send("GET", "/big") { piece in
             count += piece.count
             return count < 1 << 20
         }
         expect(answer.body.isEmpty)
         expect(count, isIn: 1 << 20..<8 << 20)
+
         server.stop()
     }
 
     /// A server that verifies its clients says nothing after the handshake until it is asked.
-    @Test(.enabled(if: TLSFixtures.hasLibrary), arguments: [false, true]) func https_worksWithAndWithoutVerifiedClients(
-        _ verifies: Bool
-    ) throws {
+    @Test(.enabled(if: TLSFixtures.hasLibrary), arguments: [false, true])
+    func https_worksWithAndWithoutVerifiedClients(_ verifies: Bool) throws {
         let acceptor = try TLSAcceptor(TLSFixtures.settings(verifies: verifies), timeout: .seconds(5))
         let server = try TestHTTPServer(tls: acceptor)
         var tls = AgentClient.TLS()
         tls.caFile = TLSFixtures.path("ca.pem")
-        (tls.certFile, tls.keyFile) = (TLSFixtures.path("client.pem"), TLSFixtures.path("client-key.pem"))
+        tls.certFile = TLSFixtures.path("client.pem")
+        tls.keyFile = TLSFixtures.path("client-key.pem")
         let client = try AgentClient(address: "https://localhost:\(server.port)", tls: tls)
         try expectEqual(client.send("GET", "/a").text, "GET /a 0")
+
         server.stop()
     }
 
-    @Test(.enabled(if: TLSFixtures.hasLibrary)) func endOfTheHandshake_isAnError() throws {
+    @Test(.enabled(if: TLSFixtures.hasLibrary))
+    func endOfTheHandshake_isAnError() throws {
         let listener = try ListenAddress.tcp(ip: "127.0.0.1", port: 0).open()
         let address = try require(SocketAddress(boundTo: listener))
         Threads.start {
@@ -84,15 +101,26 @@ import Testing
                 var watched = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
                 return poll(&watched, 1, 10_000) == 1
             }
+
             var client = address
-            guard hasNews(listener), let accepted = try? Sockets.accept(listener, from: &client) else { return }
+            guard hasNews(listener),
+                let accepted = try? Sockets.accept(listener, from: &client)
+            else {
+                return
+            }
+
             Sockets.endOutput(accepted)
             // A client that goes on regardless is stopped in the end.
-            while hasNews(accepted), let bytes = try? Sockets.receive(accepted, most: 4096), !bytes.isEmpty {}
+            while hasNews(accepted),
+                let bytes = try? Sockets.receive(accepted, most: 4096),
+                !bytes.isEmpty
+            {}
+
             Sockets.resetOnClose(accepted)
             closeDescriptor(accepted)
             closeDescriptor(listener)
         }
+
         let client = try AgentClient(address: "https://" + address.text)
         #expect { try client.send("GET", "/") } throws: { "\($0)" == "EOF" }
     }

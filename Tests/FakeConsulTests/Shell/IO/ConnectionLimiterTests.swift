@@ -12,6 +12,7 @@ struct ConnectionLimiterTests {
         expect(limiter.admit("a"))
         expect(!limiter.admit("a"))
         expect(limiter.admit("b"))
+
         limiter.release("a")
         expect(limiter.admit("a"))
         expect(!limiter.admit("a"))

@@ -5,12 +5,15 @@ import Testing
 
 @testable import FakeConsul
 
-@Suite(.live) struct EventLoopTests {
+@Suite(.live)
+struct EventLoopTests {
     private actor Resident {
         let loop: EventLoop
         private var count = 0
 
-        init(loop: EventLoop) { self.loop = loop }
+        init(loop: EventLoop) {
+            self.loop = loop
+        }
 
         nonisolated var unownedExecutor: UnownedSerialExecutor { loop.asUnownedSerialExecutor() }
 
@@ -27,10 +30,13 @@ import Testing
         loop.startThread()
         let resident = Resident(loop: loop)
         await withTaskGroup(of: Void.self) { group in
-            for _ in 0..<100 { group.addTask { _ = await resident.increment() } }
+            for _ in 0..<100 {
+                group.addTask { _ = await resident.increment() }
+            }
         }
         await expectEqual(resident.increment(), 101)
         expect(!loop.isCurrent)
+
         loop.stop()
     }
 
@@ -44,6 +50,7 @@ import Testing
                 loop.stop()
             }
         }
+
         let cancelled = loop.schedule(after: .milliseconds(1)) { log.append("cancelled") }
         loop.schedule(after: .zero) { log.append("timer 0") }
         loop.cancel(cancelled)
@@ -54,11 +61,16 @@ import Testing
     private final class CountingCore: EventLoop.Core {
         var runs = 0
         let loop: EventLoop
-        init(loop: EventLoop) { self.loop = loop }
+
+        init(loop: EventLoop) {
+            self.loop = loop
+        }
 
         func run(upTo now: Instant) -> Instant? {
             runs += 1
-            if runs == 6 { loop.stop() }
+            if runs == 6 {
+                loop.stop()
+            }
             return now + .microseconds(300)
         }
     }
@@ -77,7 +89,10 @@ import Testing
     private final class Diary: EventLoop.Core, ReadinessHandler {
         var entries: [String] = []
         let loop: EventLoop
-        init(loop: EventLoop) { self.loop = loop }
+
+        init(loop: EventLoop) {
+            self.loop = loop
+        }
 
         func run(upTo now: Instant) -> Instant? {
             entries.append("core")
@@ -96,6 +111,7 @@ import Testing
         let diary = Diary(loop: loop)
         loop.core = diary
         expect(loop.watch(wakeUp.descriptor, diary))
+
         wakeUp.signal()
         loop.run()
         expect(diary.entries.starts(with: ["core", "socket"]))

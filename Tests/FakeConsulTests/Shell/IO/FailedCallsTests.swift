@@ -6,7 +6,8 @@ import Testing
 
 @testable import FakeConsul
 
-@Suite(.live, .enabled(if: FailedCalls.areReported)) struct FailedCallsTests {
+@Suite(.live, .enabled(if: FailedCalls.areReported))
+struct FailedCallsTests {
     /// An address that no other test uses.
     private static let ip = "127.65.3.7"
 
@@ -15,24 +16,37 @@ import Testing
         let found = Locked<[FailedCalls.Call]>([])
         let calls = try require(
             FailedCalls(on: loop) { call in
-                if call.ip.description != Self.ip { return }
+                if call.ip.description != Self.ip {
+                    return
+                }
+
                 found { $0.append(call) }
-                if found({ $0.count }) == 2 { loop.stop() }
-            })
+                if found({ $0.count }) == 2 {
+                    loop.stop()
+                }
+            }
+        )
+
         let listener = try ListenAddress.tcp(ip: Self.ip, port: 0).open()
         let address = try require(SocketAddress(boundTo: listener))
         var connected: TestClient? = try TestClient(to: address)
         try TestClient(acceptedBy: listener).reset()
         closeDescriptor(listener)
         expectEqual(connected?.isReset(), true)
+
         connected = nil
         let ports = try [false, true].map { isBlocking in
             let client = try Sockets.open(AF_INET, .stream)
             defer { closeDescriptor(client) }
-            if isBlocking { _ = fcntl(client, F_SETFL, 0) }
+
+            if isBlocking {
+                _ = fcntl(client, F_SETFL, 0)
+            }
+
             _ = try? Sockets.connect(client, to: address)
             return try require(SocketAddress(boundTo: client)).port
         }
+
         loop.run()
         calls.close()
         let expected = zip(ports, [address.port, 0]).map {

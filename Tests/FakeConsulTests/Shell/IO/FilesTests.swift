@@ -12,13 +12,16 @@ struct FilesTests {
     @Test func replacedFile_isReadBack() throws {
         let path = folder.path + "/f"
         try expectNil(Files.read(path))
+
         let content = (0..<70_000).map { UInt8(truncatingIfNeeded: $0) }
         try Files.replace(path, with: content, syncs: true)
         try expectEqual(Files.read(path), content)
+
         try Files.replace(path, with: [], syncs: false)
         try expectEqual(Files.read(path), [])
         expectEqual(folder.permissions(of: "f"), 0o600)
         try expectEqual(Files.names(in: folder.path), ["f"])
+
         try Files.remove(path)
         try Files.remove(path)
         try expect(Files.names(in: folder.path).isEmpty)
@@ -44,12 +47,13 @@ struct FilesTests {
         // Something is there, and is not a directory: true for every user.
         let link = folder.path + "/link"
         try FileManager.default.createSymbolicLink(atPath: link, withDestinationPath: "/nowhere/at/all")
-        #expect(throws: IOError("mkdir \(link): file exists")) { try Files.makeDirectories(link, mode: 0o755) }
+        #expect(throws: IOError("mkdir \(link): file exists")) {
+            try Files.makeDirectories(link, mode: 0o755)
+        }
     }
 
-    @Test(.enabled(if: geteuid() != 0, "root may write everywhere")) func directory_belowAnUnwritableOne_isDenied()
-        throws
-    {
+    @Test(.enabled(if: geteuid() != 0, "root may write everywhere"))
+    func directory_belowAnUnwritableOne_isDenied() throws {
         let closed = folder.path + "/closed"
         try Files.makeDirectories(closed, mode: 0o500)
         let path = closed + "/data/deeper"

@@ -5,7 +5,8 @@ import Testing
 
 @testable import FakeConsul
 
-@Suite(.live) struct HTTPServerTests {
+@Suite(.live)
+struct HTTPServerTests {
     private let get = "GET /a HTTP/1.1\r\nHost: x\r\n\r\n"
 
     private func answer(_ body: String, close: Bool = false) -> String {
@@ -20,8 +21,10 @@ import Testing
             try client.send(get)
             expectEqual(client.read(until: "GET /a 0"), answer("GET /a 0"))
         }
+
         try client.send("PUT /b HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: 2\r\n\r\nhi")
         expectEqual(client.readToEnd(), answer("PUT /b 2", close: true))
+
         server.stop()
     }
 
@@ -32,13 +35,19 @@ import Testing
         (
             ReadTimeouts(head: long, request: short, idle: long),
             "PUT /a HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\nh"
-        ), (ReadTimeouts(head: long, request: long, idle: short), "GET /a HTTP/1.1\r\nHost: x\r\n\r\n"),
-    ]) func connection_isClosed_whenTheClientIsLate(timeouts: ReadTimeouts, sent: String) throws {
+        ),
+        (ReadTimeouts(head: long, request: long, idle: short), "GET /a HTTP/1.1\r\nHost: x\r\n\r\n"),
+    ])
+    func connection_isClosed_whenTheClientIsLate(timeouts: ReadTimeouts, sent: String) throws {
         let server = try TestHTTPServer(timeouts: timeouts)
         let client = try TestClient(port: server.port)
-        if !sent.isEmpty { try client.send(sent) }
+        if !sent.isEmpty {
+            try client.send(sent)
+        }
+
         expectEqual(client.readToEnd(), sent == get ? answer("GET /a 0") : "")
         expect(server.eventually { $1.connectionCount == 0 })
+
         server.stop()
     }
 
@@ -47,8 +56,10 @@ import Testing
         let client = try TestClient(port: server.port)
         try client.send("GET /park HTTP/1.1\r\nHost: x\r\n\r\n")
         expect(server.eventually { owner, _ in owner.parkedCount == 1 })
+
         _ = server.onLoop { owner, _ in _ = owner.loop.schedule(after: Self.short * 5) { owner.answerParked("woken") } }
         expectEqual(client.readToEnd(), answer("woken"))
+
         server.stop()
     }
 
@@ -59,10 +70,12 @@ import Testing
         try client.send(get + park + get + "GET /z HTTP/1.0\r\n\r\n")
         expectEqual(client.read(until: "GET /a 0"), answer("GET /a 0"))
         expect(server.eventually { owner, _ in owner.parkedCount == 1 })
+
         _ = server.onLoop { owner, _ in owner.answerParked("woken") }
         let rest = client.readToEnd()
         expect(rest, hasPrefix: answer("woken") + answer("GET /a 0") + "HTTP/1.0 200 OK\r\n")
         expect(rest, hasSuffix: "GET /z 0")
+
         server.stop()
     }
 
@@ -71,7 +84,11 @@ import Testing
         let client = try TestClient(port: server.port)
         let delay = "GET /delay HTTP/1.1\r\nHost: x\r\n\r\n"
         try client.send(String(repeating: delay, count: 200) + "GET /z HTTP/1.0\r\n\r\n")
-        expectEqual(client.readToEnd().split(separator: "delayed", omittingEmptySubsequences: false).count, 201)
+        expectEqual(
+            client.readToEnd().split(separator: "delayed", omittingEmptySubsequences: false).count,
+            201
+        )
+
         server.stop()
     }
 
@@ -82,6 +99,7 @@ import Testing
         let text = client.readToEnd()
         expect(text, hasPrefix: String(repeating: answer("GET /a 0"), count: 1000))
         expect(text, hasSuffix: "GET /last 0")
+
         server.stop()
     }
 
@@ -93,13 +111,21 @@ import Testing
                 let client = try TestClient(port: server.port)
                 try client.send("GET /park HTTP/1.1\r\nHost: x\r\n\r\n")
                 expect(server.eventually { owner, _ in owner.parkedCount == 1 })
-                withExtendedLifetime(client) { if reset { client.reset() } }
+
+                withExtendedLifetime(client) {
+                    if reset {
+                        client.reset()
+                    }
+                }
             }
+
             expect(
                 server.eventually { owner, http in
                     owner.hungUpCount == (before ?? 0) + 1 && owner.parkedCount == 0 && http.connectionCount == 0
-                })
+                }
+            )
         }
+
         server.stop()
     }
 
@@ -111,6 +137,7 @@ import Testing
             client.endOutput()
             expectEqual(client.readToEnd(), answer(path == "/a" ? "GET /a 0" : "delayed"))
         }
+
         server.stop()
     }
 
@@ -119,10 +146,12 @@ import Testing
         let client = try TestClient(port: server.port)
         try client.send("nonsense\r\n")
         expect(client.readToEnd(), hasSuffix: "Connection: close\r\n\r\n400 Bad Request")
+
         let silent = try TestClient(port: server.port)
         silent.endOutput()
         expectEqual(silent.readToEnd(), "")
         expect(server.eventually { _, http in http.connectionCount == 0 })
+
         server.stop()
     }
 
@@ -132,11 +161,16 @@ import Testing
         let client = try TestClient(port: server.port)
         try client.send("PUT /b HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: 1048576\r\n\r\n")
         expectEqual(client.read(until: "\r\n\r\n"), "HTTP/1.1 100 Continue\r\n\r\n")
+
         try client.send(body)
         expectEqual(client.read(until: "1048576"), answer("PUT /b 1048576"))
+
         try client.send("PUT /c HTTP/1.1\r\nHost: x\r\nContent-Length: 104857600\r\n\r\n" + body)
         expectEqual(
-            client.readToEnd(), answer("PUT /c 0 fault: http: request body too large of 104857600", close: true))
+            client.readToEnd(),
+            answer("PUT /c 0 fault: http: request body too large of 104857600", close: true)
+        )
+
         server.stop()
     }
 
@@ -145,9 +179,11 @@ import Testing
         let client = try TestClient(port: server.port)
         try client.send("GET /big HTTP/1.1\r\nHost: x\r\n\r\nGET /last HTTP/1.0\r\n\r\n")
         expect(server.eventually { _, http in http.connectionCount == 1 })
+
         let text = client.readToEnd()
         expectGreaterThan(text.utf8.count, 8 << 20)
         expect(text, hasSuffix: "GET /last 0")
+
         server.stop()
     }
 
@@ -168,6 +204,7 @@ import Testing
             let text = client.readToEnd()
             expect(path == "/truncated" ? text.hasSuffix("Content-Length: 8\r\n\r\nabc") : text == "")
         }
+
         server.stop()
     }
 
@@ -179,12 +216,16 @@ import Testing
             TestClient(port: server.port).readToEnd(),
             "HTTP/1.1 429 Too Many Requests\r\nContent-Type: text/plain\r\nContent-Length: 81\r\n"
                 + "Connection: close\r\n\r\n"
-                + "Your IP is issuing too many concurrent connections, please rate limit your calls\n")
+                + "Your IP is issuing too many concurrent connections, please rate limit your calls\n"
+        )
+
         clients.removeLast()
         expect(server.eventually { _, http in http.connectionCount == 1 })
+
         let next = try TestClient(port: server.port)
         try next.send(get)
         expectEqual(next.read(until: "GET /a 0"), answer("GET /a 0"))
+
         server.stop()
     }
 }

@@ -6,7 +6,8 @@ import Testing
 @testable import FakeConsul
 
 /// Clients that mean harm, or die in the middle, over real sockets: others lose nothing by them.
-@Suite(.live) struct HostileClientsTests {
+@Suite(.live)
+struct HostileClientsTests {
     private func client(of consul: FakeConsul) throws -> TestClient {
         try TestClient(port: TestClient.port(of: consul.address))
     }
@@ -27,9 +28,12 @@ import Testing
         let clock = ContinuousClock()
         let end = clock.now + .seconds(30)
         while clock.now < end {
-            if await condition() { return true }
+            if await condition() {
+                return true
+            }
             await Task.yield()
         }
+
         return await condition()
     }
 
@@ -43,21 +47,33 @@ import Testing
         let consul = try await FakeConsul.start(seed: 1)
         var open: [TestClient] = []
         for text in [
-            "", "G", "GET /v1/kv/x HTTP/1.1\r\n", "PUT /v1/kv/half HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\nab",
+            "",
+            "G",
+            "GET /v1/kv/x HTTP/1.1\r\n",
+            "PUT /v1/kv/half HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\nab",
         ] {
             for ends in [false, true] where !(ends && text.isEmpty) {
                 let client = try client(of: consul)
                 try client.send(text)
-                if ends { client.endOutput() }
+                if ends {
+                    client.endOutput()
+                }
                 open.append(client)
             }
         }
+
         expectEqual(
             status(
-                try exchange(put("whole", "v").replacing("Host: x", with: "Host: x\r\nConnection: close"), with: consul)
-            ), 200)
+                try exchange(
+                    put("whole", "v").replacing("Host: x", with: "Host: x\r\nConnection: close"),
+                    with: consul
+                )
+            ),
+            200
+        )
         await expectEqual(consul.kv.get("whole")?.text, "v")
         await expectNil(consul.kv.get("half"))
+
         withExtendedLifetime(open) {}
         await consul.stop()
     }
@@ -71,13 +87,16 @@ import Testing
         let answer = client.readToEnd()
         expectEqual(status(answer), 500, "\(answer)")
         expect(answer, hasSuffix: "unexpected EOF", "\(answer)")
+
         do {
             let gone = try self.client(of: consul)
             try gone.send(put("gone", "abc", length: 10))
             gone.reset()
         }
+
         await expect(consul.kv.put("after", "v"))
         await expectEqual(consul.kv.list().map(\.key), ["after"])
+
         await consul.stop()
     }
 
@@ -88,12 +107,12 @@ import Testing
         expect(answer, contains: "\r\n\r\ntrue")
         expect(answer, hasSuffix: "Connection: close\r\n\r\n400 Bad Request", "\(answer)")
         await expectEqual(consul.kv.get("long")?.text, "abc")
+
         await consul.stop()
     }
 
-    @Test(arguments: ["zz", "-1", "fffffffffffffffff", "", " ", "3 x", "3\r\nabcX"]) func badChunks_areNotWritten(
-        _ size: String
-    ) async throws {
+    @Test(arguments: ["zz", "-1", "fffffffffffffffff", "", " ", "3 x", "3\r\nabcX"])
+    func badChunks_areNotWritten(_ size: String) async throws {
         let consul = try await FakeConsul.start(seed: 1)
         let head = "PUT /v1/kv/chunks HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n"
         let client = try client(of: consul)
@@ -103,6 +122,7 @@ import Testing
         expectEqual(status(answer), 500, "\(answer)")
         await expectNil(consul.kv.get("chunks"))
         await expect(consul.kv.put("after", "v"))
+
         await consul.stop()
     }
 
@@ -114,8 +134,13 @@ import Testing
         try client.send("PUT /v1/kv/x HTTP/1.1\r\nHost: x\r\nContent-Length: 104857600\r\n\r\n")
         let answer = client.read(until: "kv_max_value_size.")
         expectEqual(status(answer), 413, "\(answer)")
-        expect(answer, contains: "Request body(104857600 bytes) too large, max size: 524288 bytes. See ", "\(answer)")
+        expect(
+            answer,
+            contains: "Request body(104857600 bytes) too large, max size: 524288 bytes. See ",
+            "\(answer)"
+        )
         await expectNil(consul.kv.get("x"))
+
         await consul.stop()
     }
 
@@ -124,7 +149,8 @@ import Testing
         let consul = try await FakeConsul.start(seed: 1)
         let client = try client(of: consul)
         try client.send("PUT /v1/kv/x HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n")
-        let chunk = "10000\r\n" + String(repeating: "x", count: 0x10000) + "\r\n", last = "1\r\nx\r\n"
+        let chunk = "10000\r\n" + String(repeating: "x", count: 0x10000) + "\r\n"
+        let last = "1\r\nx\r\n"
         try client.send(String(repeating: chunk, count: RequestSettings.minBodyLimit / 0x10000) + last)
         let answer = client.readToEnd()
         expectEqual(status(answer), 413, "\(answer)")
@@ -132,27 +158,41 @@ import Testing
         await expect(eventually { (try? client.send(last)) == nil }, "the connection is still open")
         await expectNil(consul.kv.get("x"))
         await expect(consul.kv.put("after", "v"))
+
         await consul.stop()
     }
 
     // MARK: Many
 
     @Test func slowConnections_doNotStopOthers() async throws {
-        let consul = try await FakeConsul.start(configuration: "limits { http_max_conns_per_client = 4000 }", seed: 1)
+        let consul = try await FakeConsul.start(
+            configuration: "limits { http_max_conns_per_client = 4000 }",
+            seed: 1
+        )
+
         var slow: [TestClient] = []
         for number in 0..<Self.slowCount {
             let client = try client(of: consul)
             try client.send("PUT /v1/kv/slow\(number) HTTP/1.1\r\nContent-Le")
             slow.append(client)
         }
+
         for number in 0..<20 {
             let answer = try exchange(
                 "PUT /v1/kv/quick\(number) HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: 1\r\n\r\nv",
-                with: consul)
+                with: consul
+            )
             expectEqual(status(answer), 200, "\(answer)")
         }
-        for client in slow.prefix(50) { try client.send("ngth: 1\r\nHost: x\r\nConnection: close\r\n\r\nv") }
-        for client in slow.prefix(50) { expectEqual(status(client.readToEnd()), 200) }
+
+        for client in slow.prefix(50) {
+            try client.send("ngth: 1\r\nHost: x\r\nConnection: close\r\n\r\nv")
+        }
+
+        for client in slow.prefix(50) {
+            expectEqual(status(client.readToEnd()), 200)
+        }
+
         await expectEqual(consul.kv.list().count, 70)
         withExtendedLifetime(slow) {}
         await consul.stop()
@@ -161,8 +201,13 @@ import Testing
     /// Two thousand, or as many as this process may open: each takes a descriptor at both ends.
     private static let slowCount = min(2000, max(100, (openFileLimit() - 400) / 2))
 
-    @Test(arguments: [false, true]) func abandonedQueries_countAsConnections_untilTheyEnd(resets: Bool) async throws {
-        let consul = try await FakeConsul.start(configuration: "limits { http_max_conns_per_client = 5 }", seed: 1)
+    @Test(arguments: [false, true])
+    func abandonedQueries_countAsConnections_untilTheyEnd(resets: Bool) async throws {
+        let consul = try await FakeConsul.start(
+            configuration: "limits { http_max_conns_per_client = 5 }",
+            seed: 1
+        )
+
         let leader = "GET /v1/status/leader HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"
         func abandon(_ target: String) async throws {
             for _ in 0..<5 {
@@ -170,20 +215,29 @@ import Testing
                     let client = try client(of: consul)
                     try client.send("GET \(target)&wait=10m HTTP/1.1\r\nHost: x\r\n\r\n")
                     await expect(eventually { await consul.blockedQueries == 1 })
-                    if resets { client.reset() }
+
+                    if resets {
+                        client.reset()
+                    }
+
                     withExtendedLifetime(client) {}
                 }
+
                 await expect(eventually { await consul.blockedQueries == 0 })
             }
         }
+
         await consul.kv.put("k", "v")
         let index = try require(await consul.send("GET", "/v1/kv/k").header("X-Consul-Index"))
+
         // Streaming health queries end with their clients, and so leave room for the others.
         try await abandon("/v1/health/service/web?index=999999")
         try await abandon("/v1/kv/k?index=\(index)")
         expectEqual(status(try client(of: consul).readToEnd()), 429)
+
         await consul.kv.put("k", "w")
         await expect(eventually { status((try? exchange(leader, with: consul)) ?? "") == 200 })
+
         await consul.stop()
     }
 
@@ -197,11 +251,18 @@ import Testing
                 for (number, client) in clients.enumerated() {
                     try client.send("GET /v1/kv/k?index=\(index)&wait=10m&n=\(number % 3) HTTP/1.1\r\nHost: x\r\n\r\n")
                 }
+
                 await expect(eventually { await consul.blockedQueries == 100 })
-                if reset { for client in clients { client.reset() } }
+                if reset {
+                    for client in clients {
+                        client.reset()
+                    }
+                }
             }
+
             await expect(eventually { await consul.blockedQueries == 0 })
         }
+
         await expect(consul.kv.put("k", "w"))
         await consul.stop()
     }

@@ -19,6 +19,7 @@ struct ListenAddressTests {
         let server = try TestHTTPServer()
         let client = try TestClient(port: server.port)
         expect(server.eventually { _, http in http.connectionCount == 1 })
+
         let port = server.port
         let again = server.onLoop { _, http in
             http.close(ListenerID(1), resettingConnections: true)
@@ -26,21 +27,25 @@ struct ListenAddressTests {
         }
         expectEqual(again, port)
         expectEqual(client.readToEnd(), "")
+
         server.stop()
     }
 
     @Test func socketFile_isServed_withItsMode_andRemoved() throws {
         let path = "/tmp/fake-consul-test-\(getpid()).sock"
         let address = ListenAddress.unix(path: path, UnixSocketPermissions(mode: "600"))
+
         // A stale file is replaced.
         closeDescriptor(try address.open())
         let server = try TestHTTPServer(address: address)
         var status = stat()
         expectEqual(stat(path, &status), 0)
         expectEqual(status.st_mode & 0o777, 0o600)
+
         let client = try TestClient(to: try require(SocketAddress(unixPath: path)))
         try client.send("GET /a HTTP/1.0\r\n\r\n")
         expect(client.readToEnd(), hasSuffix: "GET /a 0")
+
         server.stop()
         expectNotEqual(stat(path, &status), 0)
     }

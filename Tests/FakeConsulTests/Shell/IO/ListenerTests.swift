@@ -6,7 +6,8 @@ import Testing
 
 @testable import FakeConsul
 
-@Suite(.live) struct ListenerTests {
+@Suite(.live)
+struct ListenerTests {
     @Test func client_waits_whileTheListenerIsUnreachable() throws {
         let loop = EventLoop()
         var admitted: [UInt16] = []
@@ -15,14 +16,17 @@ import Testing
             closeDescriptor(descriptor)
             loop.stop()
         }
+
         listener.isReachable = false
         let client = try Sockets.open(AF_INET, .stream)
         defer { closeDescriptor(client) }
         _ = try Sockets.connect(client, to: require(SocketAddress(ip: "127.0.0.1", port: listener.port)))
         expect(!TestClient.wait(client, POLLOUT, 0))
+
         listener.isReachable = true
         loop.run()
         try expectEqual(admitted, [require(SocketAddress(boundTo: client)).port])
+
         listener.close()
     }
 }

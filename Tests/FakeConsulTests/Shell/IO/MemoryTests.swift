@@ -8,8 +8,10 @@ import Testing
 struct MemoryTests {
     @Test func groupLimit_isTheLowestOfAllParents() {
         let files = [
-            "/proc/self/cgroup": "0::/pods/a\n", "/sys/fs/cgroup/pods/a/memory.max": "max\n",
-            "/sys/fs/cgroup/pods/memory.max": "5000\n", "/sys/fs/cgroup/memory.max": "9000\n",
+            "/proc/self/cgroup": "0::/pods/a\n",
+            "/sys/fs/cgroup/pods/a/memory.max": "max\n",
+            "/sys/fs/cgroup/pods/memory.max": "5000\n",
+            "/sys/fs/cgroup/memory.max": "9000\n",
         ]
         expectEqual(Memory.groupLimit { files[$0] }, 5_000)
     }
@@ -23,5 +25,7 @@ struct MemoryTests {
         expectEqual(Memory.groupLimit { files[$0] }, 700)
     }
 
-    @Test func groupLimit_isEndless_withoutGroups() { expectEqual(Memory.groupLimit { _ in nil }, .max) }
+    @Test func groupLimit_isEndless_withoutGroups() {
+        expectEqual(Memory.groupLimit { _ in nil }, .max)
+    }
 }

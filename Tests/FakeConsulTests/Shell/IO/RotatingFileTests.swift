@@ -8,17 +8,29 @@ import Testing
 struct RotatingFileTests {
     private let folder = TemporaryDirectory()
 
-    private final class Clock { var now = Instant(nanoseconds: 1_000) }
+    private final class Clock {
+        var now = Instant(nanoseconds: 1_000)
+    }
 
-    private func names() throws -> [String] { try Files.names(in: folder.path) }
+    private func names() throws -> [String] {
+        try Files.names(in: folder.path)
+    }
 
-    private func content(_ name: String) -> String { String(decoding: folder.content(name), as: UTF8.self) }
+    private func content(_ name: String) -> String {
+        String(decoding: folder.content(name), as: UTF8.self)
+    }
 
-    private func line(_ text: String) -> [UInt8] { Array((text + "\n").utf8) }
+    private func line(_ text: String) -> [UInt8] {
+        Array((text + "\n").utf8)
+    }
 
     @Test(arguments: [
-        ("/", "consul-1000.log"), ("/app.txt", "app-1000.txt"), ("/app", "app-1000.log"), ("/a.b.c", "a.b-1000.c"),
-    ]) func name_hasTheTimeInIt(_ path: String, _ name: String) throws {
+        ("/", "consul-1000.log"),
+        ("/app.txt", "app-1000.txt"),
+        ("/app", "app-1000.log"),
+        ("/a.b.c", "a.b-1000.c"),
+    ])
+    func name_hasTheTimeInIt(_ path: String, _ name: String) throws {
         let file = try RotatingFile(folder.path + path, RotatingFile.Limits()) { Instant(nanoseconds: 1_000) }
         try file.write([line("one")])
         try expectEqual(names(), [name])
@@ -34,6 +46,7 @@ struct RotatingFileTests {
             clock.now = clock.now + .nanoseconds(1)
             return clock.now
         }
+
         try file.write(["aaaa", "bbbb", "cccc", "dd", "ee"].map(line))
         try expectEqual(names().map(content), ["aaaa\nbbbb\n", "cccc\ndd\n", "ee\n"])
     }
@@ -51,18 +64,20 @@ struct RotatingFileTests {
         try expectEqual(names().map(content), ["a\nb\n", "c\n"])
     }
 
-    @Test(arguments: [(2, 3), (-1, 1), (0, 6)]) func olderFiles_areKept_asManyAsWanted(_ most: Int, _ left: Int) throws
-    {
+    @Test(arguments: [(2, 3), (-1, 1), (0, 6)])
+    func olderFiles_areKept_asManyAsWanted(_ most: Int, _ left: Int) throws {
         let clock = Clock()
         folder.write([], to: "other-1.log")
         var limits = RotatingFile.Limits()
         limits.age = .seconds(1)
         limits.files = most
         let file = try RotatingFile(folder.path + "/", limits) { clock.now }
+
         for _ in 0..<5 {
             clock.now = clock.now + .seconds(1)
             try file.write([line("x")])
         }
+
         try expectEqual(names().count, left + 1)
         try expect(names(), contains: "other-1.log")
     }
@@ -70,10 +85,12 @@ struct RotatingFileTests {
     @Test func plainName_isAppendedTo_whereNothingRotates() throws {
         var limits = RotatingFile.Limits()
         limits.stampsName = false
+
         for _ in 0..<2 {
             let file = try RotatingFile(folder.path + "/deep/audit", limits) { Instant(nanoseconds: 0) }
             try file.write([line("x")])
         }
+
         expectEqual(content("deep/audit"), "x\nx\n")
         #expect(throws: IOError.self) {
             _ = try RotatingFile(folder.path + "/deep/audit/x", limits) { Instant(nanoseconds: 0) }

@@ -5,7 +5,8 @@ import Testing
 
 @testable import FakeConsul
 
-@Suite(.live) struct ServiceNotifierTests {
+@Suite(.live)
+struct ServiceNotifierTests {
     private let folder = TemporaryDirectory()
 
     /// What systemd hears at the socket of that name.
@@ -16,15 +17,19 @@ import Testing
         try Sockets.bind(descriptor, to: address)
         try body(try require(ServiceNotifier(socket: name)))
         var messages: [String] = []
+
         while let message = try? Sockets.receive(descriptor, most: 256), !message.isEmpty {
             messages.append(String(decoding: message, as: UTF8.self))
         }
+
         return messages
     }
 
     @Test func states_areSentAsDatagrams() throws {
         let messages = try heard(at: folder.path + "/s") { notifier in
-            for state in [.ready, .reloading, .stopping] as [ServiceNotifier.State] { notifier.tell(state) }
+            for state in [.ready, .reloading, .stopping] as [ServiceNotifier.State] {
+                notifier.tell(state)
+            }
         }
         expectEqual(messages.count, 3)
         expectEqual(messages.first, "READY=1")
@@ -33,7 +38,8 @@ import Testing
         expect(messages[1], hasPrefix: "RELOADING=1\nMONOTONIC_USEC=")
     }
 
-    @Test(.enabled(if: Platform.hasAbstractSockets)) func nameWithAnAt_isAnAbstractSocket() throws {
+    @Test(.enabled(if: Platform.hasAbstractSockets))
+    func nameWithAnAt_isAnAbstractSocket() throws {
         let name = "@fake-consul-\(UInt64.random(in: 0...UInt64.max))"
         try expectEqual(heard(at: name) { $0.tell(.ready) }, ["READY=1"])
     }

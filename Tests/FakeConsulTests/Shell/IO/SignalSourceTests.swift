@@ -6,7 +6,8 @@ import Testing
 
 @testable import FakeConsul
 
-@Suite(.live) struct SignalSourceTests {
+@Suite(.live)
+struct SignalSourceTests {
     @Test func signal_isDeliveredOnTheLoop() {
         let loop = EventLoop()
         var told: [Int32] = []
@@ -14,6 +15,7 @@ import Testing
             told.append(number)
             loop.stop()
         }
+
         loop.later { kill(getpid(), SIGUSR2) }
         loop.run()
         source.close()

@@ -7,9 +7,13 @@ import Testing
 
 struct SocketAddressTests {
     @Test(arguments: [
-        ("127.0.0.1", "127.0.0.1:8500"), ("::1", "[::1]:8500"), ("0.0.0.0", "0.0.0.0:8500"),
-        ("fe80:0::1", "[fe80::1]:8500"), ("::ffff:10.0.0.1", "10.0.0.1:8500"),
-    ]) func text_isGos(_ ip: String, _ text: String) throws {
+        ("127.0.0.1", "127.0.0.1:8500"),
+        ("::1", "[::1]:8500"),
+        ("0.0.0.0", "0.0.0.0:8500"),
+        ("fe80:0::1", "[fe80::1]:8500"),
+        ("::ffff:10.0.0.1", "10.0.0.1:8500"),
+    ])
+    func text_isGos(_ ip: String, _ text: String) throws {
         let address = try require(SocketAddress(ip: ip, port: 8500))
         expectEqual(address.text, text)
         expectEqual(address.port, 8500)

@@ -5,7 +5,8 @@ import Testing
 
 @testable import FakeConsul
 
-@Suite(.live) struct SyslogTests {
+@Suite(.live)
+struct SyslogTests {
     private let folder = TemporaryDirectory()
 
     @Test func lines_areSentWithTheirPriority() throws {
@@ -23,13 +24,16 @@ import Testing
         expect(text, hasSuffix: "]: hello")
     }
 
-    @Test(arguments: ["LOCAL8", "LOCALX", "NOTHING", ""]) func unknownFacility_isRefused(_ name: String) {
+    @Test(arguments: ["LOCAL8", "LOCALX", "NOTHING", ""])
+    func unknownFacility_isRefused(_ name: String) {
         #expect(throws: IOError("Syslog setup did not succeed within timeout (1m0s).")) {
             _ = try Syslog(facility: name)
         }
     }
 
     @Test func missingSocket_isRefused() {
-        #expect(throws: IOError.self) { _ = try Syslog(facility: "LOCAL0", paths: [folder.path + "/none"]) }
+        #expect(throws: IOError.self) {
+            _ = try Syslog(facility: "LOCAL0", paths: [folder.path + "/none"])
+        }
     }
 }

@@ -12,7 +12,9 @@ final class TestClient {
 
     init(to address: SocketAddress, _ kind: Sockets.Kind = .stream) throws {
         descriptor = try Sockets.open(address.family, kind)
-        if try !Sockets.connect(descriptor, to: address) { _ = wait(POLLOUT) }
+        if try !Sockets.connect(descriptor, to: address) {
+            _ = wait(POLLOUT)
+        }
     }
 
     convenience init(port: UInt16, _ kind: Sockets.Kind = .stream) throws {
@@ -27,7 +29,9 @@ final class TestClient {
         descriptor = try Sockets.accept(listener, from: &address)
     }
 
-    deinit { closeDescriptor(descriptor) }
+    deinit {
+        closeDescriptor(descriptor)
+    }
 
     /// Returns the port of an address such as `127.0.0.1:8500`.
     static func port(of address: String?) throws -> UInt16 {
@@ -44,33 +48,45 @@ final class TestClient {
         return client.readToEnd()
     }
 
-    func send(_ text: String) throws { try send(Array(text.utf8)) }
+    func send(_ text: String) throws {
+        try send(Array(text.utf8))
+    }
 
     func send(_ bytes: [UInt8]) throws {
         var sent = 0
         while sent < bytes.count {
-            do throws(SystemError) { sent += try Sockets.send(descriptor, bytes, from: sent) } catch {
+            do throws(SystemError) {
+                sent += try Sockets.send(descriptor, bytes, from: sent)
+            } catch {
                 guard error.isWouldBlock, wait(POLLOUT) else { throw error }
             }
         }
     }
 
-    func endOutput() { Sockets.endOutput(descriptor) }
+    func endOutput() {
+        Sockets.endOutput(descriptor)
+    }
 
     /// Ends the connection with a RST.
-    func reset() { Sockets.resetOnClose(descriptor) }
+    func reset() {
+        Sockets.resetOnClose(descriptor)
+    }
 
     /// Everything until the server ends the connection.
     func readToEnd() -> String {
         var text: [UInt8] = []
-        while let more = readSome() { text += more }
+        while let more = readSome() {
+            text += more
+        }
         return String(decoding: text, as: UTF8.self)
     }
 
     /// What comes until the text ends so.
     func read(until end: String) -> String {
         var text: [UInt8] = []
-        while !text.reversed().starts(with: end.utf8.reversed()), let more = readSome() { text += more }
+        while !text.reversed().starts(with: end.utf8.reversed()), let more = readSome() {
+            text += more
+        }
         return String(decoding: text, as: UTF8.self)
     }
 
@@ -79,10 +95,16 @@ final class TestClient {
         var room = [UInt8](repeating: 0, count: 65536)
         while true {
             let count = recv(descriptor, &room, room.count, 0)
-            if count > 0 { return Array(room.prefix(count)) }
+            if count > 0 {
+                return Array(room.prefix(count))
+            }
+
             guard count < 0, errno == EAGAIN else { return nil }
+
             if !wait(POLLIN, time ?? 30_000) {
-                if time == nil { Issue.record("nothing came for 30 s") }
+                if time == nil {
+                    Issue.record("nothing came for 30 s")
+                }
                 return nil
             }
         }
@@ -91,14 +113,21 @@ final class TestClient {
     /// Reads until the connection ends. Returns true if it ended with a RST.
     func isReset() -> Bool {
         while wait(POLLIN) {
-            do throws(SystemError) { if try Sockets.receive(descriptor, most: 65536).isEmpty { return false } } catch {
+            do throws(SystemError) {
+                if try Sockets.receive(descriptor, most: 65536).isEmpty {
+                    return false
+                }
+            } catch {
                 return error.code == ECONNRESET
             }
         }
+
         return false
     }
 
-    private func wait(_ events: Int32, _ time: Int32 = 30_000) -> Bool { Self.wait(descriptor, events, time) }
+    private func wait(_ events: Int32, _ time: Int32 = 30_000) -> Bool {
+        Self.wait(descriptor, events, time)
+    }
 
     static func wait(_ descriptor: Int32, _ events: Int32, _ time: Int32 = 30_000) -> Bool {
         var watched = pollfd(fd: descriptor, events: Int16(events), revents: 0)
@@ -107,4 +136,6 @@ final class TestClient {
 }
 
 /// How many descriptors this process may have.
-func openFileLimit() -> Int { sysconf(Int32(_SC_OPEN_MAX)) }
+func openFileLimit() -> Int {
+    sysconf(Int32(_SC_OPEN_MAX))
+}

@@ -17,7 +17,9 @@ final class TestHTTPServer: HTTPService, EventLoop.Core, @unchecked Sendable {
     private let timeouts: ReadTimeouts?
 
     init(
-        maxPerClient: Int = 200, address: ListenAddress = .tcp(ip: "127.0.0.1", port: 0), tls: TLSAcceptor? = nil,
+        maxPerClient: Int = 200,
+        address: ListenAddress = .tcp(ip: "127.0.0.1", port: 0),
+        tls: TLSAcceptor? = nil,
         timeouts: ReadTimeouts? = nil
     ) throws {
         self.timeouts = timeouts
@@ -49,16 +51,21 @@ final class TestHTTPServer: HTTPService, EventLoop.Core, @unchecked Sendable {
     func eventually(_ condition: @escaping @Sendable (TestHTTPServer, HTTPServer) -> Bool) -> Bool {
         let start = loop.clock.now
         while loop.clock.now - start < .seconds(30) {
-            if onLoop(condition) == true { return true }
+            if onLoop(condition) == true {
+                return true
+            }
             sched_yield()
         }
+
         return onLoop(condition) == true
     }
 
     /// Why clients could not be talked to over TLS.
     var handshakeFailures: [String] { onLoop { owner, _ in owner.failures } ?? [] }
 
-    func handshakeFailed(with client: String, _ reason: String, at listener: ListenerID) { failures.append(reason) }
+    func handshakeFailed(with client: String, _ reason: String, at listener: ListenerID) {
+        failures.append(reason)
+    }
 
     var parkedCount: Int { parked.count }
     var hungUpCount: Int { hungUp.count }
@@ -66,25 +73,39 @@ final class TestHTTPServer: HTTPService, EventLoop.Core, @unchecked Sendable {
     func answerParked(_ text: String) {
         let answered = parked
         parked = []
-        for id in answered { server?[id]?.respond(Response(body: Array(text.utf8))) }
+        for id in answered {
+            server?[id]?.respond(Response(body: Array(text.utf8)))
+        }
     }
 
     // MARK: HTTPService
 
-    func bodyLimit(for head: RequestHead, at listener: ListenerID) -> Int { 1 << 20 }
+    func bodyLimit(for head: RequestHead, at listener: ListenerID) -> Int {
+        1 << 20
+    }
 
-    func readTimeouts(at listener: ListenerID) -> ReadTimeouts? { timeouts }
+    func readTimeouts(at listener: ListenerID) -> ReadTimeouts? {
+        timeouts
+    }
 
     func received(_ request: Request, id: RequestID, at listener: ListenerID) {
         switch request.rawPath {
-        case "/park": parked.append(id)
-        case "/delay": delayed.append(id)
-        case "/big": server?[id]?.respond(Response(body: [UInt8](repeating: 0x78, count: 8 << 20)))
-        case "/stream": stream(id)
-        case "/reset": server?[id]?.hangUp(.reset)
-        case "/empty": server?[id]?.hangUp(.emptyReply)
-        case "/truncated": server?[id]?.hangUp(.truncated(afterBytes: 3), Response(body: Array("abcdefgh".utf8)))
-        default: server?[id]?.respond(echo(request))
+        case "/park":
+            parked.append(id)
+        case "/delay":
+            delayed.append(id)
+        case "/big":
+            server?[id]?.respond(Response(body: [UInt8](repeating: 0x78, count: 8 << 20)))
+        case "/stream":
+            stream(id)
+        case "/reset":
+            server?[id]?.hangUp(.reset)
+        case "/empty":
+            server?[id]?.hangUp(.emptyReply)
+        case "/truncated":
+            server?[id]?.hangUp(.truncated(afterBytes: 3), Response(body: Array("abcdefgh".utf8)))
+        default:
+            server?[id]?.respond(echo(request))
         }
     }
 
@@ -108,14 +129,18 @@ final class TestHTTPServer: HTTPService, EventLoop.Core, @unchecked Sendable {
         return delayed.contains(id)
     }
 
-    func date(wallClock: Instant) -> Instant { Instant(nanoseconds: 1_136_214_245_000_000_000) }
+    func date(wallClock: Instant) -> Instant {
+        Instant(nanoseconds: 1_136_214_245_000_000_000)
+    }
 
     // MARK: Core
 
     func run(upTo now: Instant) -> Instant? {
         let due = delayed
         delayed = []
-        for id in due { server?[id]?.respond(Response(body: Array("delayed".utf8))) }
+        for id in due {
+            server?[id]?.respond(Response(body: Array("delayed".utf8)))
+        }
         return nil
     }
 }
@@ -148,7 +173,9 @@ final class Box<Value: Sendable>: @unchecked Sendable {
     func take() -> Value? {
         pthread_mutex_lock(lock)
         defer { pthread_mutex_unlock(lock) }
-        while content == nil { pthread_cond_wait(filled, lock) }
+        while content == nil {
+            pthread_cond_wait(filled, lock)
+        }
         return content ?? nil
     }
 }

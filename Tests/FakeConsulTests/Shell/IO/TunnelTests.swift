@@ -6,7 +6,8 @@ import Testing
 
 @testable import FakeConsul
 
-@Suite(.live) struct TunnelTests {
+@Suite(.live)
+struct TunnelTests {
     /// A tunnel between a client and a program. The test plays both.
     private final class Bench: @unchecked Sendable {
         let loop = EventLoop()
@@ -26,6 +27,7 @@ import Testing
                 configure(new)
                 tunnel { $0 = new }
             }
+
             client = try TestClient(port: entrance.port)
             loop.startThread()
         }
@@ -46,7 +48,9 @@ import Testing
         }
 
         /// Waits for the tunnel's connection to the program.
-        func accept() throws -> TestClient { try TestClient(acceptedBy: listener) }
+        func accept() throws -> TestClient {
+            try TestClient(acceptedBy: listener)
+        }
     }
 
     @Test func halfClose_isPassedOn() throws {
@@ -55,6 +59,7 @@ import Testing
         bench.client.endOutput()
         var program: TestClient? = try bench.accept()
         expectEqual(program?.readToEnd(), "question")
+
         try program?.send("answer")
         program = nil
         expectEqual(bench.client.readToEnd(), "answer")
@@ -65,10 +70,12 @@ import Testing
         let bench = try Bench { $0.isPaused = true }
         try bench.client.send("question")
         bench.client.endOutput()
-        bench.change { [loop = bench.loop] tunnel in loop.schedule(after: .milliseconds(30)) { tunnel.isPaused = false }
+        bench.change { [loop = bench.loop] tunnel in
+            loop.schedule(after: .milliseconds(30)) { tunnel.isPaused = false }
         }
         var program: TestClient? = try bench.accept()
         expectEqual(program?.readToEnd(), "question")
+
         try program?.send("answer")
         program = nil
         expectEqual(bench.client.readToEnd(), "answer")
@@ -89,6 +96,7 @@ import Testing
         var program: TestClient? = try bench.accept()
         try bench.client.send("question")
         expectEqual(program?.read(until: "question"), "question")
+
         program?.reset()
         program = nil
         expect(bench.client.isReset())
@@ -106,6 +114,7 @@ import Testing
         let program = try bench.accept()
         try bench.client.send("question")
         expectEqual(program.read(until: "question"), "question")
+
         bench.change { $0.reset() }
         expect(bench.client.isReset())
         expect(program.isReset())

@@ -6,30 +6,47 @@ import Testing
 @testable import FakeConsul
 
 /// Whole clusters as the command line starts them.
-@Suite(.live) struct AgentProcessClusterTests {
+@Suite(.live)
+struct AgentProcessClusterTests {
     private let folder = TemporaryDirectory()
 
     private func start(_ flags: [String] = []) throws -> AgentProcess {
         let all = [
-            "-data-dir=\(folder.path)/data", "-http-port=0", "-dns-port=0", "-bind=127.0.0.1", "-sim-seed=7",
+            "-data-dir=\(folder.path)/data",
+            "-http-port=0",
+            "-dns-port=0",
+            "-bind=127.0.0.1",
+            "-sim-seed=7",
             "-sim-ready-file=\(folder.path)/ready",
         ]
+
         let configuration = try load(all + flags).configuration
         return try AgentProcess(configuration) { configuration }
     }
 
     private var ready: String { String(decoding: folder.content("ready"), as: UTF8.self) }
 
-    private func send(_ method: String, _ target: String, _ body: String = "", to agent: Int, _ host: Host) -> String? {
+    private func send(
+        _ method: String,
+        _ target: String,
+        _ body: String = "",
+        to agent: Int,
+        _ host: Host
+    ) -> String? {
         var text: String?
         guard let request = Request(method: method, target: target, headers: [], body: Array(body.utf8)) else {
             return nil
         }
+
         host.send(request, to: agent) { answer in
             text = answer.map { String(decoding: $0.body.filter { $0 != 0x0a }, as: UTF8.self) }
         }
+
         // Time for the calls between agents.
-        if text == nil { host.jump(.by(.seconds(1))) { _ in } }
+        if text == nil {
+            host.jump(.by(.seconds(1))) { _ in }
+        }
+
         return text
     }
 
@@ -37,15 +54,18 @@ import Testing
         let first = try start(["-sim-datacenters=dc1=1,dc2=1"])
         expectEqual(send("PUT", "/v1/kv/k", "one", to: 0, first.host), "true")
         expectEqual(send("PUT", "/v1/kv/k", "two", to: 1, first.host), "true")
+
         let ids = first.host.plan.agents.map(\.identity.nodeID)
         first.host.close()
         expectEqual(String(decoding: folder.content("data/s1/node-id"), as: UTF8.self), ids[0])
         expectEqual(String(decoding: folder.content("data/s1.dc2/node-id"), as: UTF8.self), ids[1])
+
         // Another seed changes nothing in what was kept.
         let second = try start(["-sim-datacenters=dc1=1,dc2=1", "-sim-seed=8"])
         expectEqual(second.host.plan.agents.map(\.identity.nodeID), ids)
         expectEqual(send("GET", "/v1/kv/k?raw", to: 0, second.host), "one")
         expectEqual(send("GET", "/v1/kv/k?raw", to: 1, second.host), "two")
+
         second.host.close()
     }
 
@@ -54,13 +74,16 @@ import Testing
         let first = try start(flags)
         first.host.pause()
         expectEqual(send("PUT", "/v1/kv/k", "v", to: 1, first.host), "true")
+
         first.host.close()
         let second = try start(flags)
         expect(!second.host.hasLeaders)
+
         second.host.pause()
         second.host.jump(.by(.seconds(20))) { _ in }
         expect(second.host.hasLeaders)
         expectEqual(send("GET", "/v1/kv/k?raw", to: 2, second.host), "v")
+
         second.host.close()
     }
 
@@ -96,6 +119,7 @@ import Testing
         try Files.remove(folder.path + "/data/node-id")
         let second = try start(flags + ["-sim-seed=2"])
         expectEqual(first.host.plan.agents[0].identity.nodeID, second.host.plan.agents[0].identity.nodeID)
+
         second.host.close()
     }
 
@@ -116,9 +140,12 @@ import Testing
     @Test func readyFile_thatCannotBeWritten_isRefusedAtOnce() throws {
         let path = "\(folder.path)/none/ready"
         var refusal = ""
-        do { _ = try start(["-sim-ready-file=\(path)"]) } catch let error as FakeConsul.StartError {
+        do {
+            _ = try start(["-sim-ready-file=\(path)"])
+        } catch let error as FakeConsul.StartError {
             refusal = error.description
         }
+
         expectEqual(refusal, "Cannot write the ready file: open \(path).tmp: no such file or directory")
         // Nothing was begun.
         try expect(Files.names(in: folder.path).isEmpty)

@@ -5,7 +5,8 @@ import Testing
 
 @testable import FakeConsul
 
-@Suite(.live) struct AuditLogTests {
+@Suite(.live)
+struct AuditLogTests {
     private let folder = TemporaryDirectory()
 
     /// Asks an agent with an audit log over a socket, and gives the lines of the log.
@@ -17,6 +18,7 @@ import Testing
             try client.send("\(request) HTTP/1.1\r\nHost: h\r\nUser-Agent: test\r\nConnection: close\r\n\r\n")
             _ = client.readToEnd()
         }
+
         await consul.stop()
         let files = try Files.names(in: folder.path)
         let text = files.flatMap { folder.content($0) }
@@ -25,11 +27,19 @@ import Testing
 
     @Test func requests_areWritten_whenTheyBeginAndEnd() async throws {
         let sink = #"sink "My sink" { type = "file" format = "json" path = "\#(folder.path)/audit.json" }"#
-        let lines = try await lines(sink, ["GET /v1/kv/a?token=secret&recurse", "PUT /v1/agent/nothing", "GET /ui"])
+        let lines = try await lines(
+            sink,
+            ["GET /v1/kv/a?token=secret&recurse", "PUT /v1/agent/nothing", "GET /ui"]
+        )
         expectEqual(lines.count, 4)
+
         let stages = lines.map { $0.at("/payload/stage")?.text }
-        expectEqual(stages, ["OperationStart", "OperationComplete", "OperationStart", "OperationComplete"])
+        expectEqual(
+            stages,
+            ["OperationStart", "OperationComplete", "OperationStart", "OperationComplete"]
+        )
         expectEqual(lines.map { $0.at("/payload/response/status")?.text }, [nil, "404", nil, "404"])
+
         let first = lines[0]
         expectEqual(first.at("/event_type")?.text, "audit")
         expectEqual(first.at("/payload/type")?.text, "HTTPEvent")
@@ -55,9 +65,15 @@ import Testing
     }
 
     @Test func filePath_isASink() async throws {
-        let lines = try await lines(#"file_path = "\#(folder.path)/deep/audit.log""#, ["GET /v1/status/leader"])
+        let lines = try await lines(
+            #"file_path = "\#(folder.path)/deep/audit.log""#,
+            ["GET /v1/status/leader"]
+        )
         expect(lines.isEmpty)
-        expect(String(decoding: folder.content("deep/audit.log"), as: UTF8.self), contains: "status/leader")
+        expect(
+            String(decoding: folder.content("deep/audit.log"), as: UTF8.self),
+            contains: "status/leader"
+        )
     }
 
     @Test func agent_starts_whenTheSinkCannotBeOpened() async throws {
@@ -68,11 +84,18 @@ import Testing
 
     @Test func warnings_areConsulsAndOurs() throws {
         let (configuration, warnings) = try load([
-            "-dev", #"-hcl=audit { enabled = true file_path = "/a" sink "x" { type = "syslog" path = "/b" } }"#,
+            "-dev",
+            #"-hcl=audit { enabled = true file_path = "/a" sink "x" { type = "syslog" path = "/b" } }"#,
         ])
         expectEqual(configuration.audit.sinks.map(\.path), ["/a"])
-        expect(warnings, contains: #""audit" is a Consul Enterprise configuration and will have no effect"#)
-        expect(warnings, contains: #"audit.sink "x" is left out: it needs type "file", format "json" and a path"#)
+        expect(
+            warnings,
+            contains: #""audit" is a Consul Enterprise configuration and will have no effect"#
+        )
+        expect(
+            warnings,
+            contains: #"audit.sink "x" is left out: it needs type "file", format "json" and a path"#
+        )
         expect(warnings.contains { $0.hasSuffix("Here the key is the path of an audit.sink.") })
     }
 }

@@ -5,7 +5,8 @@ import Testing
 
 @testable import FakeConsul
 
-@Suite(.live, .enabled(if: TLSFixtures.hasLibrary)) struct FakeConsulHTTPSTests {
+@Suite(.live, .enabled(if: TLSFixtures.hasLibrary))
+struct FakeConsulHTTPSTests {
     private func ask(_ address: String, _ path: String, as name: String? = nil) throws -> String {
         let port = try TestClient.port(of: address)
         let client = try TLSTestClient(port: port, as: name)
@@ -14,12 +15,18 @@ import Testing
     }
 
     @Test func everyAgent_answersOverTLS() async throws {
-        let consul = try await FakeConsul.start(servers: 2, configuration: TLSFixtures.configuration(), seed: 1)
+        let consul = try await FakeConsul.start(
+            servers: 2,
+            configuration: TLSFixtures.configuration(),
+            seed: 1
+        )
+
         for agent in consul.agents {
             let address = try require(agent.httpsAddress)
             expectEqual(agent.httpsURL, "https://" + address)
             try expect(ask(address, "/v1/agent/self"), contains: #""NodeName": "\#(agent.node)""#)
         }
+
         await consul.stop()
     }
 
@@ -31,28 +38,38 @@ import Testing
             key_file = "\(TLSFixtures.path("server-key.pem"))"
             verify_incoming_https = true
             """
+
         let consul = try await FakeConsul.start(configuration: configuration)
         let address = try require(consul.agents[0].httpsAddress)
         try expect(ask(address, "/v1/status/leader", as: "client"), contains: "\"127.0.0.1:8300\"")
         expectEqual((try? ask(address, "/v1/status/leader")) ?? "", "")
+
         await consul.stop()
     }
 
     @Test func certificateExpiry_isAMetric_thatChangesHourly() async throws {
         let telemetry = #"telemetry { prometheus_retention_time = "1h"  disable_hostname = true }"#
-        let consul = try await FakeConsul.start(configuration: TLSFixtures.configuration() + telemetry, paused: true)
+        let consul = try await FakeConsul.start(
+            configuration: TLSFixtures.configuration() + telemetry,
+            paused: true
+        )
+
         func secondsLeft() async throws -> Int {
             let text = await consul.send("GET", "/v1/agent/metrics?format=prometheus").text
             return Int(try require(Scrape(text)["consul_agent_tls_cert_expiry"]))
         }
+
         let start = try await secondsLeft()
         // The certificate ends on 2126-10-31. A Float32 carries seven digits.
         let now = await consul.now
         expectLessThan(abs(start - Int(4_949_141_076 - now.seconds)), 1000)
+
         await consul.advance(by: .seconds(1800))
         try await expectEqual(secondsLeft(), start)
+
         await consul.advance(by: .seconds(86_400 * 3))
         expectLessThan(abs(start - (try await secondsLeft()) - 86_400 * 3), 4000)
+
         await consul.stop()
     }
 
@@ -64,16 +81,20 @@ import Testing
                 try Files.replace(folder.path + "/agent" + end, with: content, syncs: false)
             }
         }
+
         try put("server")
         let files = #"cert_file = "\#(folder.path)/agent.pem" key_file = "\#(folder.path)/agent-key.pem""#
         let consul = try await FakeConsul.start(
-            configuration: "ports { https = 0 grpc = -1 } tls { defaults { \(files) } }")
+            configuration: "ports { https = 0 grpc = -1 } tls { defaults { \(files) } }"
+        )
         let port = try TestClient.port(of: consul.agents[0].httpsAddress)
         _ = try TLSTestClient(port: port, to: "server.dc1.consul")
         try put("server2")
         await expectEqual(consul.send("PUT", "/v1/agent/reload").status, 200)
+
         _ = try TLSTestClient(port: port, to: "server2.dc1.consul")
         expectNil(try? TLSTestClient(port: port, to: "server.dc1.consul"))
+
         await consul.stop()
     }
 

@@ -6,7 +6,8 @@ import Testing
 @testable import FakeConsul
 
 /// Several agents over sockets: where they listen, and what becomes of their connections when their process ends.
-@Suite(.live) struct HostListeningTests {
+@Suite(.live)
+struct HostListeningTests {
     /// A host whose loop has its own thread; what is asked of it there is waited for.
     private final class Served: @unchecked Sendable {
         let host: Host
@@ -44,9 +45,14 @@ import Testing
     @Test func everyAgent_answersAtItsOwnPort() throws {
         let served = try Served(["-sim-servers=2", "-sim-clients=1"])
         expectEqual(Set(served.ports).count, 3)
+
         for (port, name) in zip(served.ports, ["s1", "s2", "c1"]) {
-            try expect(TestClient.exchange("GET /v1/agent/self", at: port), contains: #""NodeName": "\#(name)""#)
+            try expect(
+                TestClient.exchange("GET /v1/agent/self", at: port),
+                contains: #""NodeName": "\#(name)""#
+            )
         }
+
         served.stop()
     }
 
@@ -59,12 +65,15 @@ import Testing
         _ = served.onLoop { $0.refuseConnections(to: 1, because: .process) }
         expect(isRefused(port))
         try expect(TestClient.exchange("GET /v1/agent/self", at: served.ports[0]), contains: "200 OK")
+
         // Closed for two reasons, it is open when both are gone.
         _ = served.onLoop { $0.refuseConnections(to: 1, because: .wire) }
         _ = served.onLoop { $0.acceptConnections(to: 1, despite: .process) }
         expect(isRefused(port))
+
         _ = served.onLoop { $0.acceptConnections(to: 1, despite: .wire) }
         try expect(TestClient.exchange("GET /v1/agent/self", at: port), contains: #""NodeName": "s2""#)
+
         served.stop()
     }
 
@@ -77,6 +86,7 @@ import Testing
         while served.onLoop({ $0.world.cluster.requests.open.isEmpty }) == true {}
         _ = served.onLoop { $0.jump(.by(.seconds(60))) { _ in } }
         expect(client.readToEnd(), hasPrefix: "HTTP/1.1 200 OK")
+
         served.stop()
     }
 
@@ -84,14 +94,22 @@ import Testing
         let served = try Served(["-sim-servers=1", "-sim-clients=1"])
         let answers = served.onLoop { host in
             var answers: [String] = []
-            let request = Request(method: "GET", target: "/v1/kv/a?index=99999&wait=60s", headers: [], body: [])
+            let request = Request(
+                method: "GET",
+                target: "/v1/kv/a?index=99999&wait=60s",
+                headers: [],
+                body: []
+            )
+
             guard let request else { return answers }
+
             host.send(request, to: 0) { answers.append($0 == nil ? "none" : "some") }
             host.refuseConnections(to: 0, because: .process)
             host.send(request, to: 0) { answers.append($0 == nil ? "none" : "some") }
             return answers
         }
         expectEqual(answers, ["none", "none"])
+
         served.stop()
     }
 
@@ -102,10 +120,15 @@ import Testing
         _ = served.onLoop { $0.acceptConnections(to: 1, despite: .process) }
         let log = served.onLoop { $0.world.cluster.agents[1].log.entries(from: 0).map(\.text).joined() }
         expectEqual(log?.contains("cannot listen again"), true)
+
         thief.stop()
         // The next attempt comes by itself.
         while isRefused(served.ports[1]) {}
-        try expect(TestClient.exchange("GET /v1/agent/self", at: served.ports[1]), contains: #""NodeName": "s2""#)
+        try expect(
+            TestClient.exchange("GET /v1/agent/self", at: served.ports[1]),
+            contains: #""NodeName": "s2""#
+        )
+
         served.stop()
     }
 
@@ -117,11 +140,13 @@ import Testing
             _ = host.run(upTo: host.loop.clock.now)
         }
         expect(isRefused(port))
+
         _ = served.onLoop { host in
             host.world.cluster.restart(host.world.cluster.agents[2])
             _ = host.run(upTo: host.loop.clock.now)
         }
         try expect(TestClient.exchange("GET /v1/agent/self", at: port), contains: #""NodeName": "s3""#)
+
         served.stop()
     }
 
@@ -129,7 +154,11 @@ import Testing
         let served = try Served(["-sim-servers=2"])
         _ = served.onLoop { $0.refuseConnections(to: 1, because: .process) }
         _ = served.onLoop { $0.reset() }
-        try expect(TestClient.exchange("GET /v1/agent/self", at: served.ports[1]), contains: #""NodeName": "s2""#)
+        try expect(
+            TestClient.exchange("GET /v1/agent/self", at: served.ports[1]),
+            contains: #""NodeName": "s2""#
+        )
+
         served.stop()
     }
 
@@ -139,12 +168,17 @@ import Testing
         let served = try Served(["-http-port=0"])
         let address = try require(served.onLoop { $0.simAddress })
         let client = try TestClient(port: UInt16(address.split(separator: ":")[1]) ?? 0)
-        for (method, path) in [("DELETE", "/sim/v1/faults"), ("POST", "/sim/v1/reset"), ("GET", "/sim/v1/cluster")] {
+        for (method, path) in [
+            ("DELETE", "/sim/v1/faults"),
+            ("POST", "/sim/v1/reset"),
+            ("GET", "/sim/v1/cluster"),
+        ] {
             _ = served.onLoop { try? $0.inject(Injection(.crash(.all), lifetime: nil)) }
             try client.send("\(method) \(path) HTTP/1.1\r\nHost: \(address)\r\n\r\n")
             let answer = client.readSome().map { String(decoding: $0, as: UTF8.self) }
             expectEqual(answer?.hasPrefix("HTTP/1.1 200"), true)
         }
+
         served.stop()
     }
 
@@ -156,6 +190,7 @@ import Testing
         #expect { try Served(["-http-port=0", "-sim-addr=\(address)"]) } throws: {
             ($0 as? IOError)?.message == "listen tcp \(address): bind: address already in use"
         }
+
         first.stop()
     }
 
@@ -164,12 +199,16 @@ import Testing
         let addresses = served.compactMap { $0.onLoop { $0.simAddress } }
         expectEqual(Set(addresses).count, 2)
         expect(!addresses.contains(""))
+
         // Another test can have the port while the first one starts, and free it for the second.
         let other = try require(addresses.firstIndex { !$0.hasSuffix(":8400") })
         let banner = try require(served[other].onLoop { $0.bannerEnd })
         expect(banner, contains: "Port 8400 is taken")
         expect(banner, contains: "CONSUL_SIM_ADDR=\(addresses[other])")
-        for one in served { one.stop() }
+
+        for one in served {
+            one.stop()
+        }
     }
 
     @Test func runningSimulations_areToldFromOtherPrograms() throws {
@@ -177,29 +216,46 @@ import Testing
         let guarded = try Served(["-http-port=0", "-sim-addr=0.0.0.0:0", "-sim-token=secret"])
         let simulations = [open, guarded].compactMap { $0.onLoop { $0.simAddress } }
         let stranger = try TestHTTPServer()
+
         // A busy simulation accepts connections, but does not answer yet.
         let busy = try ListenAddress.tcp(ip: "127.0.0.1", port: 0).open()
         defer { closeDescriptor(busy) }
         let silent = try require(SocketAddress(boundTo: busy)).text
         let others = ["127.0.0.1:1", "127.0.0.1:\(stranger.port)", "127.0.0.1:\(open.ports[0])"]
-        expectEqual(RunningSimulation.addresses(among: others + simulations + [silent]), simulations + [silent])
+        expectEqual(
+            RunningSimulation.addresses(among: others + simulations + [silent]),
+            simulations + [silent]
+        )
+
         let found = simulations.map(RunningSimulation.init)
         expectEqual(found[0].agents, ["s1", "s2"])
         expectEqual(found[0].http, "127.0.0.1:\(open.ports[0])")
         expect(found[1].agents.isEmpty)
+
         stranger.stop()
-        for one in [open, guarded] { one.stop() }
+        for one in [open, guarded] {
+            one.stop()
+        }
     }
 
     @Test func largeCluster_listensWhereSomebodyAsks() throws {
         let served = try Served(["-http-port=0", "-sim-clients=60"])
         expectEqual(served.ports.count, 51)
+
         let control = try TestClient.port(of: try require(served.onLoop { $0.simAddress }))
         let ready = { served.onLoop { JSONValue.reading($0.readyFile)?.list("agents").count } }
         expectEqual(ready(), 51)
+
         let banner = try require(served.onLoop { $0.banner(seed: 7) })
-        expect(banner, contains: "c1 to c50: 50 clients in 'dc1' (HTTP: 127.0.0.1:\(served.ports[1]) ...)")
-        expect(banner, contains: "c51 to c60: 10 clients in 'dc1' (no ports yet: `fake-consul sim listen c51`)")
+        expect(
+            banner,
+            contains: "c1 to c50: 50 clients in 'dc1' (HTTP: 127.0.0.1:\(served.ports[1]) ...)"
+        )
+        expect(
+            banner,
+            contains: "c51 to c60: 10 clients in 'dc1' (no ports yet: `fake-consul sim listen c51`)"
+        )
+
         // Nothing answers for a dead agent.
         _ = served.onLoop { _ = try? $0.inject(Injection(.crash("c59"))) }
         let names = #"{"agents":["c1","c59","c60"]}"#
@@ -209,8 +265,12 @@ import Testing
         expectEqual(ports.count, 3)
         expectEqual(ports[0], served.ports[1])
         expect(isRefused(ports[1]))
-        try expect(TestClient.exchange("GET /v1/agent/self", at: ports[2]), contains: #""NodeName": "c60""#)
+        try expect(
+            TestClient.exchange("GET /v1/agent/self", at: ports[2]),
+            contains: #""NodeName": "c60""#
+        )
         expectEqual(ready(), 53)
+
         served.stop()
     }
 
@@ -229,20 +289,26 @@ import Testing
                 + #"{"name":"s1.dc2","node":"s1","datacenter":"dc2","server":true,"address":"127.0.0.3","#
                 + #""http":["127.0.0.1:\#(ports[2])"],"https":[],"dns":[]}],"instances":[],"#
                 + #""sim_addr":"\#(control)","leader":"127.0.0.1:8300","#
-                + #""leaders":{"dc1":"127.0.0.1:8300","dc2":"127.0.0.3:8300"}}"#)
+                + #""leaders":{"dc1":"127.0.0.1:8300","dc2":"127.0.0.3:8300"}}"#
+        )
         expectEqual(
             banner.split(separator: "\n").map(String.init),
             [
-                "==> Starting a simulated Consul cluster...", "               Version: '1.22.0'",
+                "==> Starting a simulated Consul cluster...",
+                "               Version: '1.22.0'",
                 "                  Seed: 7",
                 "                    s1: server in 'dc1' at 127.0.0.1 (HTTP: 127.0.0.1:\(ports[0]))",
                 "                    c1: client in 'dc1' at 127.0.0.2 (HTTP: 127.0.0.1:\(ports[1]))",
                 "                s1.dc2: server in 'dc2' at 127.0.0.3 (HTTP: 127.0.0.1:\(ports[2]))",
-                "                Timing: raft_multiplier 5 (Consul's default)", "==> ",
+                "                Timing: raft_multiplier 5 (Consul's default)",
+                "==> ",
                 "==> Watch and break this simulation at http://\(control)",
-                "==> Or use `fake-consul sim` in another shell:", "export CONSUL_SIM_ADDR=\(control)",
+                "==> Or use `fake-consul sim` in another shell:",
+                "export CONSUL_SIM_ADDR=\(control)",
                 "==> Log data will now stream in as it occurs:",
-            ])
+            ]
+        )
+
         served.stop()
     }
 }

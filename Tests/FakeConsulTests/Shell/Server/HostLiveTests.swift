@@ -6,7 +6,8 @@ import Testing
 @testable import FakeConsul
 
 /// The simulation's page and what it lives on, over sockets.
-@Suite(.live) struct HostLiveTests {
+@Suite(.live)
+struct HostLiveTests {
     private func withSimulation(_ body: (FakeConsul, UInt16) async throws -> Void) async throws {
         let consul = try await FakeConsul.start(servers: 3)
         let port = try TestClient.port(of: consul.simAddress)
@@ -29,27 +30,56 @@ import Testing
             let client = try TestClient(port: port)
             try client.send("GET /sim/v1/live HTTP/1.1\r\nHost: localhost\r\n\r\n")
             expect(client.read(until: "\n\n\r\n"), contains: #""start":"#)
-            _ = try TestClient.exchange("POST /sim/v1/faults", #"{"kind":"crash","selector":"leader"}"#, at: port)
+
+            _ = try TestClient.exchange(
+                "POST /sim/v1/faults",
+                #"{"kind":"crash","selector":"leader"}"#,
+                at: port
+            )
+
             var news = ""
-            while !news.contains(#""what":"crash""#) { news = client.read(until: "\n\n\r\n") }
+            while !news.contains(#""what":"crash""#) {
+                news = client.read(until: "\n\n\r\n")
+            }
+
             expect(!news.contains(#""start":"#))
             _ = try TestClient.exchange("POST /sim/v1/reset", at: port)
-            while !news.contains(#""start":"#) { news = client.read(until: "\n\n\r\n") }
+
+            while !news.contains(#""start":"#) {
+                news = client.read(until: "\n\n\r\n")
+            }
+
             expect(!news.contains(#""what":"crash""#))
         }
     }
 
     @Test func requestsToAgents_areForwarded_andBreakWithTheAgent() async throws {
         try await withSimulation { consul, port in
-            try expect(TestClient.exchange("PUT /sim/v1/agents/s1/v1/kv/a%2Fb", "1", at: port), hasSuffix: "true")
             try expect(
-                TestClient.exchange("GET /sim/v1/agents/s2/v1/kv/a%2Fb?raw", at: port), contains: "X-Consul-Index")
-            try expect(TestClient.exchange("GET /sim/v1/agents/s9/v1/kv/a", at: port), hasPrefix: "HTTP/1.1 404")
+                TestClient.exchange("PUT /sim/v1/agents/s1/v1/kv/a%2Fb", "1", at: port),
+                hasSuffix: "true"
+            )
+            try expect(
+                TestClient.exchange("GET /sim/v1/agents/s2/v1/kv/a%2Fb?raw", at: port),
+                contains: "X-Consul-Index"
+            )
+            try expect(
+                TestClient.exchange("GET /sim/v1/agents/s9/v1/kv/a", at: port),
+                hasPrefix: "HTTP/1.1 404"
+            )
+
             let waiting = try TestClient(port: port)
             try waiting.send("GET /sim/v1/agents/s1/v1/kv/none?index=999&wait=5m HTTP/1.1\r\nHost: localhost\r\n\r\n")
-            _ = try TestClient.exchange("POST /sim/v1/faults", #"{"kind":"crash","selector":"s1"}"#, at: port)
+            _ = try TestClient.exchange(
+                "POST /sim/v1/faults",
+                #"{"kind":"crash","selector":"s1"}"#,
+                at: port
+            )
             expect(waiting.read(until: "does not answer"), hasPrefix: "HTTP/1.1 502")
-            try expect(TestClient.exchange("GET /sim/v1/agents/s1/v1/kv/a", at: port), hasPrefix: "HTTP/1.1 502")
+            try expect(
+                TestClient.exchange("GET /sim/v1/agents/s1/v1/kv/a", at: port),
+                hasPrefix: "HTTP/1.1 502"
+            )
         }
     }
 }

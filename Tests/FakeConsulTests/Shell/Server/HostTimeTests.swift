@@ -11,12 +11,16 @@ struct HostTimeTests {
         let configuration = try AgentConfiguration.development("simulation { servers = 3 clients = 1 }")
         let host = Host(loop: EventLoop(), plan: WorldPlan(configuration, seed: 1))
         defer { host.close() }
-        let (start, testbed, begin) = (host.loop.clock.now, Testbed(host), host.now)
+        let start = host.loop.clock.now
+        let testbed = Testbed(host)
+        let begin = host.now
         var statuses: [Int] = []
+
         for _ in 0..<50 {
             testbed.send("PUT", "/v1/kv/key", to: 3, within: .seconds(600)) { statuses.append($0.status) }
             _ = host.run(upTo: start)
         }
+
         expectAtMost(host.world.cluster.now, max(begin, host.now) + .milliseconds(1))
         _ = host.run(upTo: host.loop.clock.now + .milliseconds(10))
         expectEqual(statuses, Array(repeating: 200, count: 50))
@@ -30,6 +34,7 @@ struct HostTimeTests {
         host.pause()
         let testbed = Testbed(host)
         var answers = [testbed.now]
+
         func write() {
             testbed.send("PUT", "/v1/kv/key", to: 3, within: .seconds(5)) { answer in
                 expectEqual(answer.status, 200)
@@ -37,6 +42,7 @@ struct HostTimeTests {
                 testbed.after(.seconds(1), write)
             }
         }
+
         testbed.after(.seconds(1), write)
         host.clock.advance(by: .milliseconds(10_500), at: host.loop.clock.now)
         host.run()

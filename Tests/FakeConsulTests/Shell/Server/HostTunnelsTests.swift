@@ -7,17 +7,21 @@ import Testing
 @testable import FakeConsul
 
 /// Service instances that pass connections on to a program, which the test plays.
-@Suite(.live) struct HostTunnelsTests {
+@Suite(.live)
+struct HostTunnelsTests {
     private func start(forward: String) async throws -> (consul: FakeConsul, instances: [SocketAddress]) {
         let consul = try await FakeConsul.start(
             configuration: """
                 simulation { instances "web" { count = 2  forward = "\(forward)"  check { ttl = "1h" } } }
-                """)
+                """
+        )
+
         let addresses = await consul.run { consul in
             (consul.host?.world.cluster.instances.all ?? []).compactMap {
                 SocketAddress(ip: $0.address.description, port: UInt16($0.port))
             }
         }
+
         return (consul, addresses)
     }
 
@@ -27,18 +31,23 @@ import Testing
         let (consul, instances) = try await start(forward: require(SocketAddress(boundTo: listener)).text)
         let clients = try instances.map { try TestClient(to: $0) }
         var programs: [TestClient] = []
+
         for client in clients {
             try client.send("question")
             try programs.append(TestClient(acceptedBy: listener))
             expectEqual(programs.last?.read(until: "question"), "question")
         }
+
         try await consul.inject(.crash("web-1"))
         expect(clients[0].isReset())
         expect(programs[0].isReset())
+
         try programs[1].send("answer")
         expectEqual(clients[1].read(until: "answer"), "answer")
+
         programs = []
         expectEqual(clients[1].readToEnd(), "")
+
         clients[1].endOutput()
         try await consul.wait(until: "the call has ended") {
             await consul.journal.entries().contains { $0.agent == "web-2" && $0.status == 200 }
@@ -49,15 +58,18 @@ import Testing
     @Test func journal_saysWhatToDo_whenNoProgramListens() async throws {
         let (consul, instances) = try await start(forward: "127.0.0.1:1")
         try expect(TestClient(to: instances[0]).isReset())
+
         try await consul.wait(until: "the call is in the journal") {
             await consul.journal.entries().contains {
                 $0.status == 502 && $0.why.contains("no program answers at 127.0.0.1:1: start it, or change forward")
             }
         }
+
         await consul.stop()
     }
 
-    @Test(.enabled(if: FailedCalls.areReported)) func journal_hasCalls_thatFindNobody() async throws {
+    @Test(.enabled(if: FailedCalls.areReported))
+    func journal_hasCalls_thatFindNobody() async throws {
         let (consul, instances) = try await start(forward: "")
         try await consul.inject(.crash("web-2"))
         try await consul.wait(until: "the call is in the journal") {
@@ -65,6 +77,7 @@ import Testing
             _ = try? TestClient(to: instances[1]).isReset()
             return await consul.journal.entries().contains { $0.agent == "web-2" && $0.isError }
         }
+
         await consul.stop()
     }
 }

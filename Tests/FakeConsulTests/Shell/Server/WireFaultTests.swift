@@ -6,8 +6,12 @@ import Testing
 @testable import FakeConsul
 
 /// Faults on the wire as a client at a socket sees them.
-@Suite(.live) struct WireFaultTests {
-    private func fake(_ actions: WireAction..., match: RequestMatch = .all) async throws -> (FakeConsul, TestClient) {
+@Suite(.live)
+struct WireFaultTests {
+    private func fake(
+        _ actions: WireAction...,
+        match: RequestMatch = .all
+    ) async throws -> (FakeConsul, TestClient) {
         let consul = try await FakeConsul.start(seed: 1)
         await consul.kv.put("a", "a value")
         var rule = WireRule("fault", match)
@@ -20,7 +24,9 @@ import Testing
         try TestClient(port: TestClient.port(of: consul.address))
     }
 
-    private func get(_ target: String) -> String { "GET \(target) HTTP/1.1\r\nHost: x\r\n\r\n" }
+    private func get(_ target: String) -> String {
+        "GET \(target) HTTP/1.1\r\nHost: x\r\n\r\n"
+    }
 
     private func answer(_ actions: WireAction...) async throws -> String {
         let consul = try await FakeConsul.start(seed: 1)
@@ -54,6 +60,7 @@ import Testing
         let text = client.readToEnd()
         expect(!text.isEmpty)
         expect(!text.hasPrefix("HTTP"))
+
         await consul.stop()
     }
 
@@ -67,9 +74,14 @@ import Testing
     @Test func hang_isSilent_untilTheRuleGoes() async throws {
         let (consul, client) = try await fake(.hang)
         try client.send(get("/v1/kv/a"))
-        while await consul.journal.entries(matching: JournalMatch(rule: "fault")).isEmpty { await Task.yield() }
+
+        while await consul.journal.entries(matching: JournalMatch(rule: "fault")).isEmpty {
+            await Task.yield()
+        }
+
         await consul.wire.remove("fault")
         expectEqual(client.readToEnd(), "")
+
         await consul.stop()
     }
 
@@ -77,13 +89,16 @@ import Testing
         let (consul, client) = try await fake(.refuse)
         expectEqual(client.readToEnd(), "")
         await expectEqual(consul.send("GET", "/v1/kv/a").status, 0)
+
         let refused = try self.client(of: consul)
         try? refused.send(get("/v1/kv/a"))
         expectEqual(refused.readToEnd(), "")
+
         await consul.wire.removeAll()
         let again = try self.client(of: consul)
         try again.send(get("/v1/kv/a?raw"))
         expect(again.read(until: "a value"), hasSuffix: "a value")
+
         await consul.wire.removeAll()
         await consul.stop()
     }
@@ -104,24 +119,34 @@ import Testing
         let head = client.read(until: "\r\na ")
         expect(head, contains: "Content-Length: 7\r\n")
         expect(head, hasSuffix: "\r\n\r\na ")
+
         await consul.advance(by: .seconds(1))
         expectEqual(client.read(until: "va"), "va")
+
         await consul.advance(by: .seconds(2))
         expectEqual(client.read(until: "lue"), "lue")
+
         await consul.wire.removeAll()
         try client.send(get("/v1/kv/a?raw"))
         expect(client.read(until: "a value"), hasSuffix: "a value")
+
         await consul.stop()
     }
 
     @Test func callerInProcess_seesWhatAClientWouldRead() async throws {
         let (consul, _) = try await fake(.reset(), match: RequestMatch(path: "/v1/kv/a"))
         await expectEqual(consul.send("GET", "/v1/kv/a").status, 0)
-        try await consul.wire.during(WireRule("", RequestMatch(path: "/v1/status/leader"), .reset(afterBytes: 4))) {
-            await expectEqual(consul.send("GET", "/v1/status/leader").text, "\"127")
-        }
+
+        try await consul.wire.during(
+            WireRule(
+                "",
+                RequestMatch(path: "/v1/status/leader"),
+                .reset(afterBytes: 4)
+            )
+        ) { await expectEqual(consul.send("GET", "/v1/status/leader").text, "\"127") }
         await expect(consul.send("GET", "/v1/status/leader").text, contains: "8300\"")
         await expectEqual(consul.wire.rules.map(\.acted), [1])
+
         await consul.stop()
     }
 }

@@ -14,8 +14,10 @@ struct ClusterFailureTests {
         let answer = try require(world.send("GET", "/v1/kv/a", at: world.follower.name))
         expectEqual(answer.status, 500)
         expectEqual(answer.text, "No cluster leader")
+
         world.world.end(setup)
         expect(world.wait { world.leader != nil })
+
         // Gossip may take half a minute to tell everybody who is there again.
         world.advance(by: .seconds(35))
         let written = world.send("PUT", "/v1/kv/a", "one", at: "s1")
@@ -28,6 +30,7 @@ struct ClusterFailureTests {
         let answer = try require(world.send("PUT", "/v1/kv/a", at: world.follower.name))
         expectEqual(answer.status, 500)
         expectEqual(answer.text, "rpc error making call: EOF")
+
         world.world.end(setup)
         expect(world.put("a", "one", at: world.follower.name))
     }
@@ -39,6 +42,7 @@ struct ClusterFailureTests {
         let answer = try require(world.send("PUT", "/v1/kv/a", at: leader))
         expectEqual(answer.status, 500)
         expectEqual(answer.text, "raft apply failed: leadership lost while committing log")
+
         world.world.end(setup)
         expect(world.wait { world.leader != nil })
     }
@@ -59,6 +63,7 @@ struct ClusterFailureTests {
         let answer = try require(world.send("GET", "/v1/kv/a", at: "c1"))
         expectEqual(answer.status, 500)
         expectEqual(answer.text, "No known Consul servers")
+
         world.world.end(setup)
         expect(world.cluster.faults.active.isEmpty)
     }
@@ -66,12 +71,15 @@ struct ClusterFailureTests {
     @Test func staleFollower_lags() throws {
         let world = try TestWorld(servers: 3)
         expect(world.put("a", "one", at: "s1"))
+
         world.advance(by: .seconds(1))
         _ = try world.world.produce(.staleFollower)
         let follower = world.follower.name
         expect(world.put("a", "two", at: "s1"))
+
         world.advance(by: .seconds(5))
         expectEqual(world.value(of: "a", at: follower), "one")
+
         world.advance(by: .seconds(30))
         expectEqual(world.value(of: "a", at: follower), "two")
     }
@@ -88,22 +96,28 @@ struct ClusterFailureTests {
     @Test func grayServer_answersErrors_andTheOthersDoNot() throws {
         let world = try TestWorld(servers: 3)
         _ = try world.world.produce(.grayServer)
-        let statuses = ["s1", "s2", "s3"].compactMap { world.send("GET", "/v1/catalog/nodes", at: $0)?.status }
+        let statuses = ["s1", "s2", "s3"].compactMap {
+            world.send("GET", "/v1/catalog/nodes", at: $0)?.status
+        }
         expectEqual(statuses.count { $0 == 500 }, 1)
         expectEqual(statuses.count, 3)
     }
 
-    @Test(arguments: [0, 1]) func gossipFlap_makesSerfHealthFlap_untilItEnds(_ clients: Int) throws {
+    @Test(arguments: [0, 1])
+    func gossipFlap_makesSerfHealthFlap_untilItEnds(_ clients: Int) throws {
         let world = try TestWorld(servers: 3, clients: clients)
         let setup = try world.world.produce(.gossipFlap)
         let isCritical = {
             world.leader.flatMap { world.send("GET", "/v1/health/state/critical", at: $0.name) }?.text.contains(
-                "serfHealth") ?? false
+                "serfHealth"
+            ) ?? false
         }
+
         for _ in 0..<3 {
             expect(world.wait(until: isCritical))
             expect(world.wait { !isCritical() })
         }
+
         expect(world.wait(until: isCritical))
         world.world.end(setup)
         expect(world.wait { !isCritical() })
@@ -126,12 +140,20 @@ struct ClusterFailureTests {
             let answer = world.answer(to: id, within: .seconds(10))
             return String(decoding: answer?.response.body ?? [], as: UTF8.self)
         }
-        _ = ask("PUT", "/v1/agent/service/register", #"{"Name":"web","Check":{"TTL":"1h","Status":"passing"}}"#)
+
+        _ = ask(
+            "PUT",
+            "/v1/agent/service/register",
+            #"{"Name":"web","Check":{"TTL":"1h","Status":"passing"}}"#
+        )
+
         let session = ask("PUT", "/v1/session/create")
         expect(session, contains: "ID", "\(session)")
+
         for (failure, target, text) in [
             (Failure.checksCritical, "/v1/agent/checks", "TTL expired"),
-            (.maintenance, "/v1/agent/checks", "_node_maintenance"), (.sessionGone, "/v1/session/list", "[]"),
+            (.maintenance, "/v1/agent/checks", "_node_maintenance"),
+            (.sessionGone, "/v1/session/list", "[]"),
             (.unknownService, "/v1/agent/services", "{}"),
         ] {
             try world.world.fail(failure)
@@ -143,13 +165,18 @@ struct ClusterFailureTests {
     @Test func datacenterCut_isAPartitionOfDatacenters() throws {
         let world = try TestWorld(datacenters: "dc1=1,dc2=1")
         try expectEqual(require(world.send("GET", "/v1/catalog/nodes?dc=dc2", at: "s1")).status, 200)
+
         _ = try world.world.produce(.datacenterCut)
         world.advance(by: .seconds(120))
         let answer = try require(world.send("GET", "/v1/catalog/nodes?dc=dc2", at: "s1"))
         expectEqual(answer.status, 500)
         expect(
-            ["Remote DC has no server currently reachable", "No path to datacenter"].contains(answer.text),
-            "\(answer.text)")
+            [
+                "Remote DC has no server currently reachable",
+                "No path to datacenter",
+            ].contains(answer.text),
+            "\(answer.text)"
+        )
     }
 
     @Test func fake_failsByName_andEnds() async throws {
@@ -162,4 +189,6 @@ struct ClusterFailureTests {
     }
 }
 
-extension Agent { fileprivate var isLeading: Bool { server?.isLeader ?? false } }
+extension Agent {
+    fileprivate var isLeading: Bool { server?.isLeader ?? false }
+}

@@ -25,53 +25,96 @@ struct FailureTests {
         Row(failure: .noLeader, status: 500, body: "No cluster leader"),
         Row(failure: .wrappedError, status: 500, body: "rpc error making call: EOF"),
         Row(
-            failure: .leadershipLost, method: "PUT", status: 500,
-            body: "raft apply failed: leadership lost while committing log"),
-        Row(failure: .leadershipLost, method: "PUT", target: "/v1/agent/maintenance?enable=false", body: ""),
+            failure: .leadershipLost,
+            method: "PUT",
+            status: 500,
+            body: "raft apply failed: leadership lost while committing log"
+        ),
+        Row(
+            failure: .leadershipLost,
+            method: "PUT",
+            target: "/v1/agent/maintenance?enable=false",
+            body: ""
+        ),
         Row(failure: .noLeader, target: "/v1/status/leader", body: "\"\""),
         Row(failure: .noLeader, target: "/v1/kv/a?stale", headers: ["X-Consul-Knownleader": "false"]),
         Row(failure: .noLeader, target: "/v1/agent/version"),
         Row(failure: .leaderUnknown, status: 500, body: "Raft leader not found in server lookup mapping"),
         Row(
-            failure: .notReady, target: "/v1/kv/a?consistent", status: 500, body: "Not ready to serve consistent reads"),
-        Row(failure: .noServers, target: "/v1/catalog/nodes", status: 500, body: "No known Consul servers"),
+            failure: .notReady,
+            target: "/v1/kv/a?consistent",
+            status: 500,
+            body: "Not ready to serve consistent reads"
+        ),
+        Row(
+            failure: .noServers,
+            target: "/v1/catalog/nodes",
+            status: 500,
+            body: "No known Consul servers"
+        ),
         Row(failure: .noLeaderInStatus, target: "/v1/status/leader", body: "\"\""),
         Row(failure: .indexZero, headers: ["X-Consul-Index": "0"]),
         Row(
-            failure: .streamingShape, target: "/v1/health/service/consul?cached",
-            headers: ["X-Consul-Query-Backend": "streaming"]),
+            failure: .streamingShape,
+            target: "/v1/health/service/consul?cached",
+            headers: ["X-Consul-Query-Backend": "streaming"]
+        ),
         Row(failure: .aclNotFound, status: 403, body: "ACL not found"),
         Row(
-            failure: .aclFilter, target: "/v1/catalog/nodes", body: "[]",
-            headers: ["X-Consul-Results-Filtered-By-Acls": "true"]),
+            failure: .aclFilter,
+            target: "/v1/catalog/nodes",
+            body: "[]",
+            headers: ["X-Consul-Results-Filtered-By-Acls": "true"]
+        ),
         Row(failure: .aclFilter, target: "/v1/catalog/services", body: "{}"),
         Row(
-            failure: .aclFilter, status: 403,
+            failure: .aclFilter,
+            status: 403,
             body: "Permission denied: anonymous token lacks permission 'key:read' on \"a\". "
-                + "The anonymous token is used implicitly when a request does not specify a token."),
+                + "The anonymous token is used implicitly when a request does not specify a token."
+        ),
         Row(
-            failure: .aclFilter, target: "/v1/kv/?recurse", status: 404, body: "",
-            headers: ["X-Consul-Results-Filtered-By-Acls": "true"]),
+            failure: .aclFilter,
+            target: "/v1/kv/?recurse",
+            status: 404,
+            body: "",
+            headers: ["X-Consul-Results-Filtered-By-Acls": "true"]
+        ),
         Row(failure: .aclFilter, target: "/v1/kv/?keys", body: "[]"),
         Row(failure: .aclFilter, target: "/v1/agent/self"),
         Row(failure: .emptyList, target: "/v1/catalog/nodes", body: "[]"),
         Row(failure: .emptyList, status: 404, body: ""),
         Row(
-            failure: .unknownCheck, method: "PUT", target: "/v1/agent/check/pass/service:web", status: 404,
-            body: #"Unknown check ID "service:web". Ensure that the check ID is passed, not the check name."#),
-        Row(
-            failure: .unknownService, method: "PUT", target: "/v1/agent/service/deregister/web", status: 404,
-            body: #"Unknown service ID "web". Ensure that the service ID is passed, not the service name."#),
-        Row(failure: .agentAndCatalogDiffer, target: "/v1/catalog/service/web", body: "[]"),
-        Row(
-            failure: .tooManyConnections, status: 429,
-            body: "Your IP is issuing too many concurrent connections, please rate limit your calls"),
-        Row(
-            failure: .rateLimit, status: 429, body: "rate limit exceeded, try again later or against a different server"
+            failure: .unknownCheck,
+            method: "PUT",
+            target: "/v1/agent/check/pass/service:web",
+            status: 404,
+            body: #"Unknown check ID "service:web". Ensure that the check ID is passed, not the check name."#
         ),
         Row(
-            failure: .rateLimit, method: "PUT", status: 503,
-            body: "rate limit exceeded for operation that can only be performed by the leader, try again later"),
+            failure: .unknownService,
+            method: "PUT",
+            target: "/v1/agent/service/deregister/web",
+            status: 404,
+            body: #"Unknown service ID "web". Ensure that the service ID is passed, not the service name."#
+        ),
+        Row(failure: .agentAndCatalogDiffer, target: "/v1/catalog/service/web", body: "[]"),
+        Row(
+            failure: .tooManyConnections,
+            status: 429,
+            body: "Your IP is issuing too many concurrent connections, please rate limit your calls"
+        ),
+        Row(
+            failure: .rateLimit,
+            status: 429,
+            body: "rate limit exceeded, try again later or against a different server"
+        ),
+        Row(
+            failure: .rateLimit,
+            method: "PUT",
+            status: 503,
+            body: "rate limit exceeded for operation that can only be performed by the leader, try again later"
+        ),
         Row(failure: .rpcLimit, status: 429, body: "RPC rate limit exceeded"),
         Row(failure: .connectionRefused, status: 0, hangUp: .reset),
         Row(failure: .connectionReset, status: 0, hangUp: .reset),
@@ -80,22 +123,46 @@ struct FailureTests {
         Row(failure: .htmlPage, status: 502, headers: ["Content-Type": "text/html"]),
         Row(failure: .cutJSON, target: "/v1/agent/version"),
         Row(failure: .cutGzip, headers: ["Content-Encoding": "gzip"], accepts: "gzip"),
-        Row(failure: .longLength, target: "/v1/kv/a?raw", headers: ["Content-Length": "67"], hangUp: .answerAndClose),
-        Row(failure: .shortLength, target: "/v1/kv/a?raw", headers: ["Content-Length": "2"], hangUp: .answerAndClose),
         Row(
-            failure: .datacenterCut, target: "/v1/catalog/nodes?dc=dc2", status: 500,
-            body: "Remote DC has no server currently reachable"),
+            failure: .longLength,
+            target: "/v1/kv/a?raw",
+            headers: ["Content-Length": "67"],
+            hangUp: .answerAndClose
+        ),
+        Row(
+            failure: .shortLength,
+            target: "/v1/kv/a?raw",
+            headers: ["Content-Length": "2"],
+            hangUp: .answerAndClose
+        ),
+        Row(
+            failure: .datacenterCut,
+            target: "/v1/catalog/nodes?dc=dc2",
+            status: 500,
+            body: "Remote DC has no server currently reachable"
+        ),
         Row(failure: .datacenterCut, target: "/v1/catalog/nodes?dc=dc1"),
         Row(
-            failure: .snapshotFails, method: "PUT", target: "/v1/snapshot", status: 500,
-            body: "Raft error when restoring snapshot: timed out enqueuing operation"),
+            failure: .snapshotFails,
+            method: "PUT",
+            target: "/v1/snapshot",
+            status: 500,
+            body: "Raft error when restoring snapshot: timed out enqueuing operation"
+        ),
         Row(
-            failure: .snapshotFails, target: "/v1/snapshot", status: 500,
-            body: "Raft error when taking snapshot: timed out enqueuing operation"),
+            failure: .snapshotFails,
+            target: "/v1/snapshot",
+            status: 500,
+            body: "Raft error when taking snapshot: timed out enqueuing operation"
+        ),
         Row(failure: .nothingFound, target: "/v1/kv/none", status: 404),
         Row(
-            failure: .txnConflict, method: "PUT", target: "/v1/txn", status: 409,
-            body: #"{"Results":null,"Errors":[{"OpIndex":0,"What":"failed to set key \"lock\", index is stale"}]}"#),
+            failure: .txnConflict,
+            method: "PUT",
+            target: "/v1/txn",
+            status: 409,
+            body: #"{"Results":null,"Errors":[{"OpIndex":0,"What":"failed to set key \"lock\", index is stale"}]}"#
+        ),
     ]
 
     private func world() throws -> TestWorld {
@@ -103,6 +170,7 @@ struct FailureTests {
         _ = world.text("PUT", "/v1/kv/a", "one")
         let web = #"{"Name":"web","Port":80,"Check":{"TTL":"1h","Status":"passing"}}"#
         _ = world.text("PUT", "/v1/agent/service/register", web)
+
         // By then, the agent has synced in full for the second time.
         world.advance(by: .seconds(2))
         return world
@@ -113,14 +181,22 @@ struct FailureTests {
         return text.hasSuffix("\n") ? String(text.dropLast()) : text
     }
 
-    @Test(arguments: rows) func failure_givesTheExpectedAnswer(_ row: Row) throws {
+    @Test(arguments: rows)
+    func failure_givesTheExpectedAnswer(_ row: Row) throws {
         let world = try world()
         let setup = try world.produce(row.failure)
         let id = world.submit(row.method, row.target, headers: [("Accept-Encoding", row.accepts)])
         let answer = world.answer(to: id, within: .seconds(30))?.0
         expectEqual(answer?.status.code ?? 0, row.status)
-        if let wanted = row.body { expectEqual(answer.map(body), wanted) }
-        for (name, value) in row.headers { expectEqual(answer?.headers[HTTPHeader(name)], value) }
+
+        if let wanted = row.body {
+            expectEqual(answer.map(body), wanted)
+        }
+
+        for (name, value) in row.headers {
+            expectEqual(answer?.headers[HTTPHeader(name)], value)
+        }
+
         expectEqual(world.hangUps[id], row.hangUp)
         world.end(setup)
         expect(world.world.wire.isIdle)
@@ -139,7 +215,10 @@ struct FailureTests {
     @Test func leadershipLost_carriesOutSomeWrites() throws {
         let world = try world()
         let setup = try world.produce(.leadershipLost)
-        for number in 0..<20 { _ = world.send("PUT", "/v1/kv/lost/\(number)", body: [0x78]) }
+        for number in 0..<20 {
+            _ = world.send("PUT", "/v1/kv/lost/\(number)", body: [0x78])
+        }
+
         world.end(setup)
         let written = (0..<20).count { world.send("GET", "/v1/kv/lost/\($0)").status == .ok }
         expect(written, isIn: 3...17)
@@ -154,9 +233,11 @@ struct FailureTests {
         let before = body(world.send("GET", path))
         let waiting = world.submit("GET", "\(target)index=\(index)&wait=32s")
         try world.produce(.indexGoesBack)
+
         if !path.contains("health") {
             expectEqual(world.answer(to: waiting, within: .zero)?.0.headers[.consulIndex], String(index))
         }
+
         let start = world.now
         let next = world.submit("GET", "\(target)index=\(index)&wait=16s")
         let (answer, at) = try require(world.answer(to: next, within: .seconds(20)))
@@ -164,9 +245,11 @@ struct FailureTests {
         expectLessThan(lower, index)
         expectAtLeast(at - start, .seconds(16))
         expectEqual(world.index(path), lower)
+
         let last = world.submit("GET", "\(target)index=\(lower)&wait=60s")
         world.advance(by: .seconds(5))
         expect(world.isWaiting(last))
+
         _ = world.text("PUT", "/v1/kv/a", "two")
         _ = world.text("PUT", "/v1/agent/service/register", #"{"Name":"web","Port":81}"#)
         let news = try require(world.answer(to: last, within: .seconds(1))?.0)
@@ -185,13 +268,17 @@ struct FailureTests {
         expectEqual(body(early), "one")
     }
 
-    @Test(arguments: [Failure.watchesAbandoned, .thunderingHerd]) func allWatches_wakeAtOnce(_ failure: Failure) throws
-    {
+    @Test(arguments: [Failure.watchesAbandoned, .thunderingHerd])
+    func allWatches_wakeAtOnce(_ failure: Failure) throws {
         let world = try world()
         let index = try require(world.index("/v1/kv/a"))
         let ids = (0..<5).map { world.submit("GET", "/v1/kv/a?index=\(index)&n=\($0)") }
         try world.produce(failure)
-        for id in ids { expectEqual(world.answer(to: id, within: .zero)?.0.headers[.consulIndex], String(index)) }
+
+        for id in ids {
+            expectEqual(world.answer(to: id, within: .zero)?.0.headers[.consulIndex], String(index))
+        }
+
         let wakes = world.world.journalReader.entries(.all).suffix(5).map(\.wake)
         expectEqual(wakes, [.abandoned, .abandoned, .abandoned, .abandoned, .abandoned])
     }
@@ -203,6 +290,7 @@ struct FailureTests {
         let start = world.now
         let waiting = world.submit("GET", path + "?index=\(index)")
         try world.produce(.tokenDies)
+
         for id in [waiting, world.submit("GET", path + "?index=\(index)")] {
             let (answer, at) = try require(world.answer(to: id, within: .seconds(5)))
             expectEqual(answer.status.code, status)
@@ -221,22 +309,28 @@ struct FailureTests {
 
     @Test func waitJitterAndHashBlocking_keepConsulsBehavior() throws {
         let world = try world()
-        for failure in [Failure.waitJitter, .hashBlocking] { try world.produce(failure) }
+        for failure in [Failure.waitJitter, .hashBlocking] {
+            try world.produce(failure)
+        }
+
         let index = try require(world.index("/v1/kv/a"))
         let start = world.now
         let id = world.submit("GET", "/v1/kv/a?index=\(index)&wait=16s")
         let (_, at) = try require(world.answer(to: id, within: .seconds(20)))
         expect(at - start, isIn: Duration.seconds(16)...(.seconds(17)))
+
         let hash = try require(world.send("GET", "/v1/agent/service/web").headers[.consulContentHash])
         expect(world.isWaiting(world.submit("GET", "/v1/agent/service/web?hash=\(hash)")))
     }
 
-    @Test(arguments: [Failure.checksCritical, .criticalServicesGo]) func checks_areCritical(_ failure: Failure) throws {
+    @Test(arguments: [Failure.checksCritical, .criticalServicesGo])
+    func checks_areCritical(_ failure: Failure) throws {
         let world = try world()
         try world.produce(failure)
         let checks = world.text("GET", "/v1/agent/checks").text
         expect(checks, contains: #""Status": "critical""#)
         expect(checks, contains: "TTL expired")
+
         _ = world.text("PUT", "/v1/agent/check/pass/service:web")
         expect(world.text("GET", "/v1/agent/checks").text, contains: #""Status": "passing""#)
     }
@@ -264,6 +358,7 @@ struct FailureTests {
         let text = world.text("GET", "/v1/catalog/service/duplicate").text
         expect(text, contains: "duplicate-a")
         expect(text, contains: "duplicate-b")
+
         world.end(setup)
         expect(!world.text("GET", "/v1/catalog/service/duplicate").text.contains("duplicate-a"))
     }
@@ -272,20 +367,28 @@ struct FailureTests {
         let world = try world()
         let session = world.session()
         expect(world.text("PUT", "/v1/kv/lock?acquire=\(session)").text, hasPrefix: "true")
+
         let index = try require(world.index("/v1/kv/lock"))
-        for failure in [Failure.sessionGone, .deadSession, .lockDelay, .lockLost] { try world.produce(failure) }
+        for failure in [Failure.sessionGone, .deadSession, .lockDelay, .lockLost] {
+            try world.produce(failure)
+        }
+
         let renewed = world.text("PUT", "/v1/session/renew/\(session)")
         expectEqual(renewed.status, 404)
         expectEqual(renewed.text, "Session id '\(session)' not found")
+
         let acquired = world.text("PUT", "/v1/kv/free?acquire=\(session)")
         expectEqual(acquired.status, 500)
         expect(acquired.text, contains: "invalid session")
+
         let next = world.session()
         expect(world.text("PUT", "/v1/kv/lock?acquire=\(next)").text, hasPrefix: "false")
+
         let lost = world.text("GET", "/v1/kv/lock").text
         expect(!lost.contains("Session"))
         expect(lost, contains: #""LockIndex": 1"#)
         try expectGreaterThan(require(world.index("/v1/kv/lock")), index)
+
         world.advance(by: .seconds(16))
         expect(world.text("PUT", "/v1/kv/lock?acquire=\(next)").text, hasPrefix: "true")
     }
@@ -304,11 +407,13 @@ struct FailureTests {
         let session = world.session(#"{"TTL":"10s"}"#)
         world.advance(by: .seconds(11))
         expect(world.text("GET", "/v1/session/info/\(session)").text, hasPrefix: "[]")
+
         world.end(setup)
         expect(world.world.cluster.faults.active.isEmpty)
     }
 
-    @Test(arguments: [Failure.slowAnswers, .slowBody]) func answers_areSlow(_ failure: Failure) throws {
+    @Test(arguments: [Failure.slowAnswers, .slowBody])
+    func answers_areSlow(_ failure: Failure) throws {
         let world = try world()
         try world.produce(failure)
         let start = world.now
@@ -322,6 +427,7 @@ struct FailureTests {
         let hung = world.submit("GET", "/v1/kv/a")
         world.advance(by: .seconds(900))
         expect(world.isWaiting(hung))
+
         world.end(silence)
         let garbage = try world.produce(.garbage)
         let answered = world.submit("GET", "/v1/kv/a")
@@ -329,6 +435,7 @@ struct FailureTests {
             Issue.record("no garbage")
             return
         }
+
         expectEqual(bytes.count, 64)
         world.end(garbage)
         try world.produce(.grayServer)
@@ -340,7 +447,10 @@ struct FailureTests {
 
     @Test func everyFailureOfTheCatalogue_hasAName() {
         let rows = Set(Failure.all.map(\.row))
-        for number in 1...48 { expect(rows, contains: "C\(number)", "C\(number) has no name") }
+        for number in 1...48 {
+            expect(rows, contains: "C\(number)", "C\(number) has no name")
+        }
+
         expectEqual(Set(Failure.all.map(\.name)).count, Failure.all.count)
         expectEqual(Failure.named("index-goes-back")?.row, "C8")
         expectEqual(Failure.named("C38")?.name, "html-page")
@@ -353,10 +463,14 @@ struct FailureTests {
         let failure = try require(Failure.named(name))
         for _ in 0..<3 {
             let setups = [try world.produce(failure), try world.produce(failure)]
-            for setup in setups { world.end(setup) }
+            for setup in setups {
+                world.end(setup)
+            }
         }
+
         expect(world.world.wire.isIdle)
         expect(world.world.cluster.faults.active.isEmpty)
+
         let response = world.answer(to: world.submit("GET", "/v1/kv/a"), within: .seconds(20))?.response
         expectEqual(response?.status, name == "starts-empty" ? .notFound : .ok)
     }

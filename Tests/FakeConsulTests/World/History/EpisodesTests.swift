@@ -13,6 +13,7 @@ struct EpisodesTests {
         episodes.began("a", "crash", ["s1"], at: start)
         let seen = episodes.changes
         expect(episodes.after(seen).isEmpty)
+
         episodes.began("b", "crash", [], at: start)
         episodes.ended("a", at: start + .seconds(1))
         episodes.ended("unknown", at: start)
@@ -31,7 +32,9 @@ struct EpisodesTests {
 
     @Test func oldestEpisodes_areRemoved() {
         var episodes = Episodes()
-        for number in 0..<2_000 { episodes.began("\(number)", "lock", [], at: start) }
+        for number in 0..<2_000 {
+            episodes.began("\(number)", "lock", [], at: start)
+        }
         expect(episodes.all.count, isIn: 750...1_000)
         expectEqual(episodes.all.last?.id, "1999")
     }

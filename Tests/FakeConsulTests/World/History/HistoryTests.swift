@@ -8,7 +8,9 @@ import Testing
 struct HistoryTests {
     private let world: TestWorld
 
-    init() throws { world = try TestWorld(servers: 3, clients: 1) }
+    init() throws {
+        world = try TestWorld(servers: 3, clients: 1)
+    }
 
     private func history() throws -> JSONValue {
         let answer = world.answer(to: world.submit("GET", "/sim/v1/history", at: "s1"))
@@ -43,6 +45,7 @@ struct HistoryTests {
         expectNotEqual(fault.text("until"), "")
         try expectEqual(states(of: old.name).last, "down")
         try expectEqual(states(of: require(world.leader).name).last, "leader")
+
         world.embedded.advance(by: .seconds(20))
         try expectNotEqual(history()["faults"]?.elements.first?["to"], .null)
         try expectEqual(states(of: old.name).last, "follower")
@@ -50,11 +53,13 @@ struct HistoryTests {
 
     @Test func clientAgent_asksAnotherServer_whenItsOwnFails() throws {
         func askedServer() throws -> String {
-            let history = try history(), agents = history["agents"]?.elements ?? []
+            let history = try history()
+            let agents = history["agents"]?.elements ?? []
             let last = history["states"]?.elements.last { $0.elements.count == 5 }
             let number = try require(last.flatMap { Int($0.elements[4].plain) })
             return agents[number].text("name")
         }
+
         _ = world.send("PUT", "/v1/kv/a", "1", at: "c1")
         let first = try askedServer()
         try world.inject(.crash(Selector(first)))
@@ -88,10 +93,12 @@ struct HistoryTests {
         let answer = try require(world.send("PUT", "/v1/session/create", #"{"Name":"worker"}"#, at: "s1"))
         let session = try require(JSONValue.reading(Array(answer.text.utf8))).text("ID")
         expectEqual(world.send("PUT", "/v1/kv/jobs?acquire=\(session)", "", at: "s1")?.text, "true")
+
         let held = try require(history()["locks"]?.elements.first)
         expectEqual(held.text("what"), "jobs")
         expectEqual(held["names"]?.elements.map(\.text), ["worker"])
         expectEqual(held["to"], .null)
+
         _ = world.send("PUT", "/v1/kv/jobs?release=\(session)", "", at: "s1")
         let released = try require(history()["locks"]?.elements)
         expectEqual(released.count, 1)
@@ -105,16 +112,27 @@ struct HistoryTests {
             reader.write(world.world.history, of: world.cluster, to: &json)
             return try require(JSONValue.reading(json.bytes)?["loads"]?.elements)
         }
+
         try expect(news().isEmpty)
         try world.inject(.crash("servers"))
         let write = world.submit("PUT", "/v1/kv/a", "1", at: "c1")
         try expectEqual(
-            news().first?["slots"]?.elements.first?.elements.dropFirst().map(\.plain), ["1", "0", "0", "0"])
+            news().first?["slots"]?.elements.first?.elements.dropFirst().map(\.plain),
+            ["1", "0", "0", "0"]
+        )
+
         world.embedded.advance(by: .seconds(20))
         expectEqual(world.answer(to: write)?.status, .internalServerError)
+
         let load = try require(news().first)
-        expectEqual(load["slots"]?.elements.first?.elements.dropFirst().prefix(2).map(\.plain), ["0", "1"])
-        expectEqual(load["failures"]?.elements.first?.elements[1...2].map(\.plain), ["PUT /v1/kv/a", "500"])
+        expectEqual(
+            load["slots"]?.elements.first?.elements.dropFirst().prefix(2).map(\.plain),
+            ["0", "1"]
+        )
+        expectEqual(
+            load["failures"]?.elements.first?.elements[1...2].map(\.plain),
+            ["PUT /v1/kv/a", "500"]
+        )
         try expect(news().isEmpty)
     }
 
@@ -127,9 +145,11 @@ struct HistoryTests {
         world.embedded.advance(by: .seconds(5))
         let answer = try require(world.send("GET", "/v1/kv/a?stale&raw", at: follower))
         expectEqual(answer.text, "old")
+
         let entry = try require(world.world.journalReader.entries(.all).last)
         expect(entry.outdatedFor, isIn: Duration.seconds(5)...(.seconds(6)))
         expect(entry.why, contains: "old")
+
         _ = world.send("GET", "/v1/kv/a", at: follower)
         expectEqual(world.world.journalReader.entries(.all).last?.outdatedFor, .zero)
     }

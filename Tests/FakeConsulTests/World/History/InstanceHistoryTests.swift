@@ -9,7 +9,9 @@ import Testing
 struct InstanceHistoryTests {
     private let world: TestWorld
 
-    init() throws { world = try InstanceTests.world(clients: 1) }
+    init() throws {
+        world = try InstanceTests.world(clients: 1)
+    }
 
     private func news(for reader: inout HistoryReader) throws -> JSONValue {
         var json = JSONWriter()
@@ -32,6 +34,7 @@ struct InstanceHistoryTests {
         try expectEqual(states(of: "web-2"), ["running 0", "down 0"])
         expect(world.wait { world.healthy("web").count == 2 })
         try expectEqual(states(of: "web-2"), ["running 0", "down 0", "down 1"])
+
         world.undo(crash)
         world.embedded.advance(by: .seconds(3))
         try expectEqual(states(of: "web-2").last, "running 0")
@@ -49,12 +52,15 @@ struct InstanceHistoryTests {
         var reader = HistoryReader(from: world.world.readyAt)
         let first = try news(for: &reader)
         expectEqual(first["instances"]?.elements.map { $0.text("at") }, ["c1", "c1", "c1"])
+
         let place = try require(world.place("web-1"))
         expectEqual(world.call("web-1")?.status, .ok)
+
         try world.inject(.crash("web-1"))
         world.world.missed(place, by: "127.0.0.1:5000")
         let load = try require(news(for: &reader)["loads"]?.elements.first { $0["instance"] != nil })
         expectEqual(load["instance"], first["instances"]?.elements.first?["number"])
+
         let counts = load["slots"]?.elements.map { $0.elements[1...2].compactMap { Int($0.plain) } } ?? []
         expectEqual(counts.reduce(0) { $0 + $1[0] }, 2)
         expectEqual(counts.reduce(0) { $0 + $1[1] }, 1)

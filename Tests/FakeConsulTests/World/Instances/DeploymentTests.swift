@@ -11,10 +11,12 @@ struct DeploymentTests {
         let world = try InstanceTests.world()
         try world.inject(.scale("web", to: 5))
         expect(world.wait { world.healthy("web").count == 5 })
+
         try world.inject(.scale("web", to: 2))
         world.advance(by: .seconds(1))
         expectEqual(world.healthy("web"), ["web-1", "web-2"])
         expectNil(world.call("web-4"))
+
         try world.inject(.scale("web", to: 3))
         expect(world.wait { world.healthy("web").count == 3 })
         expectNotEqual(world.place("web-3"), "127.64.0.3:8080")
@@ -22,8 +24,15 @@ struct DeploymentTests {
 
     @Test func scale_makesNewServices_butNoMisspeltOnes() throws {
         let world = try InstanceTests.world()
-        expectEqual(world.refusal(.scale("wbe", to: 2)), #"service: there is no "wbe"; did you mean web?"#)
-        expectEqual(world.refusal(.scale("s1", to: 2)), #"service: "s1" cannot be the name of a service here"#)
+        expectEqual(
+            world.refusal(.scale("wbe", to: 2)),
+            #"service: there is no "wbe"; did you mean web?"#
+        )
+        expectEqual(
+            world.refusal(.scale("s1", to: 2)),
+            #"service: "s1" cannot be the name of a service here"#
+        )
+
         try world.inject(.scale("orders", to: 2))
         expect(world.wait { world.healthy("orders").count == 2 })
     }
@@ -31,7 +40,8 @@ struct DeploymentTests {
     @Test func deployment_replacesOneAfterTheOther_andNeverCallsFail() throws {
         let world = try InstanceTests.world()
         let deployment = try world.inject(.deploy("web", .init(tags: ["v2"])))
-        var least = 3, failures = 0
+        var least = 3
+        var failures = 0
         let isOver = world.wait(.seconds(120)) {
             world.advance(by: .milliseconds(500))
             least = min(least, world.healthy("web").count)
@@ -41,8 +51,10 @@ struct DeploymentTests {
         expect(isOver)
         expectEqual(least, 2)
         expectEqual(failures, 0)
+
         let places = world.cluster.instanceStates.map(\.address)
         expectEqual(places, ["127.64.0.4:8080", "127.64.0.5:8080", "127.64.0.6:8080"])
+
         let tags = try world.json("GET", "/v1/catalog/service/web", at: "s1").elements.map { $0.list("ServiceTags") }
         expectEqual(tags, [[.string("v2")], [.string("v2")], [.string("v2")]])
     }
@@ -53,6 +65,7 @@ struct DeploymentTests {
         world.advance(by: .seconds(60))
         let state = try require(world.cluster.state.faults.first)
         expectEqual(state.waitsFor, "web-1, whose check service:web-1 is critical")
+
         world.undo(deployment)
         expect(world.cluster.state.faults.isEmpty)
     }
@@ -76,6 +89,7 @@ struct DeploymentTests {
         world.advance(by: .seconds(6))
         world.undo(deployment)
         expect(world.wait { world.healthy("web").count == 3 })
+
         world.advance(by: .seconds(60))
         expectEqual(world.place("web-1"), "127.64.0.4:8080")
         expectEqual(world.place("web-2"), "127.64.0.2:8080")

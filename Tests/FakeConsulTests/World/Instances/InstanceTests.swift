@@ -7,7 +7,10 @@ import Testing
 
 /// Service instances that answer, die, hang and come back, in virtual time.
 struct InstanceTests {
-    static func world(_ settings: String = #""instance_counts":"web=3""#, clients: Int = 2) throws -> TestWorld {
+    static func world(
+        _ settings: String = #""instance_counts":"web=3""#,
+        clients: Int = 2
+    ) throws -> TestWorld {
         try TestWorld(servers: 1, clients: clients, json: #"{"simulation":{\#(settings)}}"#)
     }
 
@@ -30,6 +33,7 @@ struct InstanceTests {
               }
             }
             """
+
         let instances = try load(["-dev"], hcl: [blocks]).0.simulation.instances
         expectEqual(instances.map(\.service), ["db", "web"])
         expectEqual(instances.map(\.count), [1, 2])
@@ -39,14 +43,19 @@ struct InstanceTests {
         let world = try Self.world()
         let answer = try require(world.call("web-2"))
         expectEqual(answer.status, .ok)
-        expectEqual(answer.text, #"{"instance":"web-2","service":"web","address":"127.64.0.2:8080"}"# + "\n")
+        expectEqual(
+            answer.text,
+            #"{"instance":"web-2","service":"web","address":"127.64.0.2:8080"}"# + "\n"
+        )
     }
 
     @Test func instance_answersAsConfigured() throws {
         let world = try Self.world(
-            #""instances":{"web":{"port":90,"status":503,"body":"busy","delay":"2s","tags":["v1"]}}"#)
+            #""instances":{"web":{"port":90,"status":503,"body":"busy","delay":"2s","tags":["v1"]}}"#
+        )
         let before = world.now
         expectNil(world.call("web-1", within: .seconds(1)))
+
         let answer = try require(world.call("web-1"))
         expectEqual(answer.status, .serviceUnavailable)
         expectEqual(answer.text, "busy")
@@ -60,8 +69,10 @@ struct InstanceTests {
         try world.inject(.crash("web-2"), for: .seconds(60))
         expectNil(world.call("web-2"))
         expectEqual(world.healthy("web").count, 3)
+
         let noticed = try require(world.advance(upTo: .seconds(11)) { world.healthy("web").count == 2 })
         expectGreaterThan(noticed, .zero)
+
         let back = try require(world.advance(upTo: .seconds(80)) { world.healthy("web").count == 3 })
         expectGreaterThan(back, .seconds(50))
         expectEqual(world.call("web-2")?.status, .ok)
@@ -71,10 +82,12 @@ struct InstanceTests {
         let world = try Self.world(#""instances":{"web":{"count":2,"check":{"ttl":"4s"}}}"#)
         world.advance(by: .seconds(30))
         expectEqual(world.healthy("web"), ["web-1", "web-2"])
+
         try world.inject(.pause("web-1"), for: .seconds(10))
         let noticed = try require(world.advance(upTo: .seconds(10)) { world.healthy("web") == ["web-2"] })
         expectGreaterThan(noticed, .seconds(1))
         expect(world.wait(.seconds(20)) { world.healthy("web").count == 2 })
+
         try world.inject(.crash("web-2"))
         expect(world.wait(.seconds(5)) { world.healthy("web") == ["web-1"] })
     }
@@ -90,11 +103,14 @@ struct InstanceTests {
         let world = try Self.world()
         let pause = try world.inject(.pause("web-1"))
         expectNil(world.call("web-1", within: .seconds(5)))
+
         let noticed = try require(world.advance(upTo: .seconds(20)) { world.healthy("web").count == 2 })
         // Consul's checks wait for ten seconds.
         expectAtLeast(noticed, .seconds(5))
+
         let check = try world.json("GET", "/v1/agent/checks", at: "c1")["service:web-1"]
         expect(check?.text("Output").hasSuffix("(Client.Timeout exceeded while awaiting headers)") ?? false)
+
         world.undo(pause)
         expectEqual(world.call("web-1")?.status, .ok)
     }
@@ -127,6 +143,7 @@ struct InstanceTests {
         let answer = try require(world.call("web-1"))
         expectEqual(answer.status, .internalServerError)
         expectEqual(answer.text, "no database")
+
         world.advance(by: .seconds(30))
         expectEqual(world.healthy("web").count, 3)
     }
@@ -151,6 +168,7 @@ struct InstanceTests {
         let world = try Self.world()
         let all = try world.add(WireRule("", .all, .answer(status: 404)))
         expectEqual(world.call("web-1")?.status, .ok)
+
         world.remove(rule: all)
         try world.add(WireRule("", RequestMatch(agent: "web"), .answer(status: 404)))
         expectEqual(world.call("web-1")?.status, .notFound)
@@ -188,20 +206,29 @@ struct InstanceTests {
         let crash = try world.inject(.crash("web-1"))
         world.change { $0.missed("127.64.0.1:8080", by: "10.0.0.9:1234") }
         expectEqual(state().process, .dead)
+
         world.undo(crash)
         expectEqual(state().process, .starting)
+
         world.advance(by: .seconds(5))
         expectEqual(state().process, .running)
+
         try world.inject(.gray("web-1", .error("no database")))
         _ = world.call("web-1")
         expectEqual([state().calls, state().failed], [1, 2])
     }
 
     @Test(arguments: [
-        ("lag", Fault.lag("web", by: .time(.seconds(1)))), ("disk", .fillDisk("web-1")), ("clock", .skewClock("web")),
-    ]) func fault_withoutMeaningForInstances_isRefused(_ name: String, _ fault: Fault) throws {
+        ("lag", Fault.lag("web", by: .time(.seconds(1)))),
+        ("disk", .fillDisk("web-1")),
+        ("clock", .skewClock("web")),
+    ])
+    func fault_withoutMeaningForInstances_isRefused(_ name: String, _ fault: Fault) throws {
         let refusal = try require(Self.world().refusal(fault), "\(name)")
-        expect(refusal.contains("service instances cannot have this fault") || refusal.contains("needs"), refusal)
+        expect(
+            refusal.contains("service instances cannot have this fault") || refusal.contains("needs"),
+            refusal
+        )
     }
 
     @Test(arguments: [
@@ -216,16 +243,21 @@ struct InstanceTests {
         (#""instances":{"web":{"forward":"9000"}}"#, "forward must be host:port"),
         (#""instances":{"web":{"status":20}}"#, "status must be from 200 to 599"),
         (#""instances":{"web":{"prot":1}}"#, "invalid config key simulation.instances[web].prot"),
-    ]) func setting_isRefused(_ settings: String, _ words: String) {
+    ])
+    func setting_isRefused(_ settings: String, _ words: String) {
         do {
             _ = try Self.world(settings)
             expect(false, "\(settings) is accepted")
-        } catch { expect("\(error)".contains(words), "\(error)") }
+        } catch {
+            expect("\(error)".contains(words), "\(error)")
+        }
     }
 }
 
 extension TestWorld {
-    func place(_ name: String) -> String? { cluster.instances.named(name)?.location }
+    func place(_ name: String) -> String? {
+        cluster.instances.named(name)?.location
+    }
 
     /// Calls an instance. Returns nil if there is no answer in time, or if the connection broke.
     func call(_ name: String, within limit: Duration = .seconds(10)) -> Response? {

@@ -9,19 +9,38 @@ struct SimAccessTests {
     private static let loopback = SimAccess()
     private static let open = SimAccess(token: "secret", isBeyondLoopback: true)
 
-    private func refusal(_ access: SimAccess, _ headers: [(name: String, value: String)]) throws -> String? {
+    private func refusal(
+        _ access: SimAccess,
+        _ headers: [(name: String, value: String)]
+    ) throws -> String? {
         var request = try require(Request(method: "GET", target: "/sim/v1/clock", headers: [], body: []))
-        for (name, value) in headers { request.headers[HTTPHeader(name)] = value }
+        for (name, value) in headers {
+            request.headers[HTTPHeader(name)] = value
+        }
         return access.refusal(of: request)
     }
 
-    @Test(arguments: ["127.0.0.1:8400", "localhost:8400", "LocalHost", "[::1]:8400", "::1", "127.0.0.2", ""])
+    @Test(arguments: [
+        "127.0.0.1:8400",
+        "localhost:8400",
+        "LocalHost",
+        "[::1]:8400",
+        "::1",
+        "127.0.0.2",
+        "",
+    ])
     func loopback_takesProgramsOfThisMachine(_ host: String) throws {
         try expectNil(refusal(Self.loopback, [("Host", host)]))
         try expectNil(refusal(SimAccess(token: "secret"), [("Host", host)]))
     }
 
-    @Test(arguments: ["evil.example:8400", "localhost.evil.example", "10.0.0.1:8400", "0.0.0.0:8400", "[::]:8400"])
+    @Test(arguments: [
+        "evil.example:8400",
+        "localhost.evil.example",
+        "10.0.0.1:8400",
+        "0.0.0.0:8400",
+        "[::]:8400",
+    ])
     func loopback_refusesOtherNames_againstDNSRebinding(_ host: String) throws {
         try expectEqual(refusal(Self.loopback, [("Host", host)])?.contains("-sim-token"), true)
         let token = (name: "X-Sim-Token", value: "secret")
@@ -39,8 +58,12 @@ struct SimAccessTests {
     @Test func beyondLoopback_needsTheToken() throws {
         let host = (name: "Host", value: "127.0.0.1:8400")
         for wrong in ["", "secre", "secret2", "SECRET"] {
-            try expectEqual(refusal(Self.open, [host, ("X-Sim-Token", wrong)])?.contains("CONSUL_SIM_TOKEN"), true)
+            try expectEqual(
+                refusal(Self.open, [host, ("X-Sim-Token", wrong)])?.contains("CONSUL_SIM_TOKEN"),
+                true
+            )
         }
+
         try expect(refusal(Self.open, [host, ("Authorization", "Bearer")]) != nil)
         try expectNil(refusal(Self.open, [host, ("Authorization", "Bearer secret")]))
         try expectNil(refusal(Self.open, [("Host", "consul:8400"), ("X-Sim-Token", "secret")]))

@@ -8,7 +8,9 @@ import Testing
 struct SimClockEndpointTests {
     private let world: TestWorld
 
-    init() throws { world = try TestWorld() }
+    init() throws {
+        world = try TestWorld()
+    }
 
     private func clock(_ method: String, _ target: String, _ body: String = "") -> JSONValue? {
         let (status, text) = world.text(method, target, body)
@@ -21,16 +23,19 @@ struct SimClockEndpointTests {
         let paused = clock("PUT", "/sim/v1/clock", #"{"mode":"paused"}"#)
         expectEqual(paused?["mode"], .string("paused"))
         expectEqual(paused?["rate"], .number("0"))
+
         let fast = clock("PUT", "/sim/v1/clock", #"{"rate":2.5}"#)
         expectEqual(fast?["mode"], .string("running"))
         expectEqual(fast?["rate"], .number("2.5"))
         expectEqual(clock("PUT", "/sim/v1/clock", #"{"mode":"running"}"#)?["rate"], .number("1"))
     }
 
-    @Test(arguments: ["paused", "running"]) func advance_runsWhatIsDue_beforeItIsAnswered(mode: String) {
+    @Test(arguments: ["paused", "running"])
+    func advance_runsWhatIsDue_beforeItIsAnswered(mode: String) {
         _ = clock("PUT", "/sim/v1/clock", #"{"mode":"\#(mode)"}"#)
         let query = world.submit("GET", "/v1/kv/absent?index=5&wait=10s")
         expect(world.isWaiting(query))
+
         let before = world.now
         let after = clock("POST", "/sim/v1/clock/advance", #"{"by":"30s"}"#)
         expect(!world.isWaiting(query))
@@ -54,6 +59,7 @@ struct SimClockEndpointTests {
         expect(text, contains: "after 3 events")
         expectGreaterThan(world.now, before)
         expectLessThan(world.now - before, .seconds(3600))
+
         world.embedded.maxEventsPerMove = 1_000_000
         let stopped = world.now
         _ = clock("POST", "/sim/v1/clock/advance", #"{"by":"1s"}"#)
@@ -73,17 +79,29 @@ struct SimClockEndpointTests {
         ("POST", "/advance", "", "pass either by or to_next_event"),
         ("POST", "/advance", #"{"by":"1s","to_next_event":true}"#, "pass either by or to_next_event"),
         (
-            "POST", "/advance", #"{"by":"1s","heartbeats":"some"}"#,
+            "POST",
+            "/advance",
+            #"{"by":"1s","heartbeats":"some"}"#,
             #"heartbeats: must be lapse, keep or all, not "some""#
-        ), ("POST", "/advance", #"{"by":"1s","dead":["a"]}"#, "dead: names clients only if heartbeats is keep or all"),
+        ),
+        ("POST", "/advance", #"{"by":"1s","dead":["a"]}"#, "dead: names clients only if heartbeats is keep or all"),
         (
-            "POST", "/advance", #"{"by":"1s","heartbeats":"keep","dead":["typo"]}"#,
+            "POST",
+            "/advance",
+            #"{"by":"1s","heartbeats":"keep","dead":["typo"]}"#,
             #"dead: no session and no TTL check is called "typo"; there are none"#
-        ), ("POST", "/advance", #"{"by":"1s","heartbeats":"keep","dead":"a"}"#, #"dead: must be a list, not "a""#),
+        ),
+        ("POST", "/advance", #"{"by":"1s","heartbeats":"keep","dead":"a"}"#, #"dead: must be a list, not "a""#),
         ("POST", "/sleep", "", "for: is required"),
         ("POST", "/sleep", #"{"for":"-1s"}"#, "for: must be from 0s to 87600h0m0s, not -1s"),
         ("POST", "/sleep", #"{"for":"99999h"}"#, "for: must be from 0s to 87600h0m0s, not 99999h0m0s"),
-    ]) func order_isRefused_andNothingChanges(_ method: String, _ tail: String, _ body: String, _ words: String) {
+    ])
+    func order_isRefused_andNothingChanges(
+        _ method: String,
+        _ tail: String,
+        _ body: String,
+        _ words: String
+    ) {
         let before = world.text("GET", "/sim/v1/clock").text
         let (status, text) = world.text(method, "/sim/v1/clock" + tail, body)
         expectEqual(status, 400)

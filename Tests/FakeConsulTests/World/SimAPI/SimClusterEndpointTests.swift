@@ -9,12 +9,16 @@ import Testing
 struct SimClusterEndpointTests {
     private let world: TestWorld
 
-    init() throws { world = try TestWorld(servers: 3, clients: 70) }
+    init() throws {
+        world = try TestWorld(servers: 3, clients: 70)
+    }
 
     private func cluster(_ query: String = "") throws -> (listed: [String], groups: [String]) {
         let text = world.send("GET", "/sim/v1/cluster" + query, at: "s1")?.text ?? ""
         let value = try require(JSONValue.reading(Array(text.utf8)), "\(text)")
-        let groups = value.list("groups").map { "\($0.text("agents")): \($0.text("count")) \($0.text("process"))" }
+        let groups = value.list("groups").map {
+            "\($0.text("agents")): \($0.text("count")) \($0.text("process"))"
+        }
         return (value.list("agents").map { $0.text("name") }, groups)
     }
 
@@ -23,13 +27,16 @@ struct SimClusterEndpointTests {
         try world.inject(.crash("c17,c5"))
         try world.inject(.slow("c9", latency: .milliseconds(100)))
         try expect(
-            cluster() == (["s1", "s2", "s3", "c5", "c9", "c17"], ["c1 to c4, c6 to c8, c10 to c16 ...: 67 running"]))
+            cluster() == (["s1", "s2", "s3", "c5", "c9", "c17"], ["c1 to c4, c6 to c8, c10 to c16 ...: 67 running"])
+        )
     }
 
     @Test func partition_showsOnlyLinksToServers() throws {
         try world.inject(.partition([["c17"]]))
         let text = world.send("GET", "/sim/v1/cluster", at: "s1")?.text ?? ""
-        let links = JSONValue.reading(Array(text.utf8))?.list("links").map { "\($0.text("from")) \($0.text("to"))" }
+        let links = JSONValue.reading(Array(text.utf8))?.list("links").map {
+            "\($0.text("from")) \($0.text("to"))"
+        }
         expectEqual(links, ["s1 c17", "s2 c17", "s3 c17", "c17 s1", "c17 s2", "c17 s3"])
     }
 
@@ -43,6 +50,7 @@ struct SimClusterEndpointTests {
         try expect(cluster("?agents=c70,s2") == (["c70", "s2"], []))
         expectEqual(
             world.send("GET", "/sim/v1/cluster?agents=c700", at: "s1")?.text,
-            #"agents: there is no agent "c700"; did you mean c70?"#)
+            #"agents: there is no agent "c700"; did you mean c70?"#
+        )
     }
 }

@@ -24,14 +24,20 @@ struct SimDocumentEndpointTests {
             json.object { schema.writeMembers(to: &$0, summary: summary) }
             let place = try require(schemas.firstIndex { $0.name == name })
             let value = try require(JSONValue.reading(json.bytes))
+
             if !isUpdate {
                 expectEqual(
-                    schemas[place].value, value,
-                    "\(name) in openapi.json is old: UPDATE_DOCUMENTS=1 swift test --filter SimDocument")
+                    schemas[place].value,
+                    value,
+                    "\(name) in openapi.json is old: UPDATE_DOCUMENTS=1 swift test --filter SimDocument"
+                )
             }
+
             schemas[place].value = value
         }
+
         guard isUpdate else { return }
+
         let document = SimDocument.json.members.map { name, value in
             (
                 name: name,
@@ -40,12 +46,17 @@ struct SimDocumentEndpointTests {
                     : .object(
                         value.members.map { part in
                             (name: part.name, value: part.name == "schemas" ? .object(schemas) : part.value)
-                        })
+                        }
+                    )
             )
         }
+
         let path = SourceFile.root + "/Sources/FakeConsul/Shell/Page/openapi.json"
         try (JSONValue.object(document).pretty(indentation: "  ") + "\n").write(
-            toFile: path, atomically: true, encoding: .utf8)
+            toFile: path,
+            atomically: true,
+            encoding: .utf8
+        )
     }
 
     @Test func served_isTheSame() throws {
@@ -57,15 +68,20 @@ struct SimDocumentEndpointTests {
     @Test func everyPath_isAnOperation_andEveryOperationAPath() throws {
         let paths = try require(SimDocument.json["paths"])
         let described = paths.members.flatMap { path in
-            path.value.members.map { $0.name.uppercased() + " " + (path.name.split(separator: "{").first ?? "") }
+            path.value.members.map {
+                $0.name.uppercased() + " " + (path.name.split(separator: "{").first ?? "")
+            }
         }
+
         let routed = SimAPI.operations.map { $0.method.name + " " + $0.path }
         expectEqual(described.sorted(), routed.sorted())
     }
 
     @Test func everyNamedSchema_isThere_andUsed() {
         let names = Set(SimDocument.schemas.members.map(\.name))
-        let used = SimDocument.json.compact.split(separator: "\"").filter { $0.hasPrefix("#/components/schemas/") }
+        let used = SimDocument.json.compact.split(separator: "\"").filter {
+            $0.hasPrefix("#/components/schemas/")
+        }
         expectEqual(Set(used.map { String($0.dropFirst(21)) }), names)
     }
 
@@ -77,29 +93,50 @@ struct SimDocumentEndpointTests {
             JSONValue.reading(Array(text.utf8))?.members.map { ($0.name, $0.value.orderedJSON) } ?? []
         }
     ) { first, _ in first }.merging([
-        "selector": #""s1""#, "groups": #"[["s1"]]"#, "from": #"["s1"]"#, "waits": "false", "down": #""1s""#,
+        "selector": #""s1""#,
+        "groups": #"[["s1"]]"#,
+        "from": #"["s1"]"#,
+        "waits": "false",
+        "down": #""1s""#,
     ]) { $1 }
 
     private static func body(_ members: [Schema.Member]) -> String {
         "{"
             + members.map { member in
                 var value = samples[member.name] ?? ""
-                if case .text(let kinds) = member.schema, member.name == "kind" { value = "\"\(kinds[0])\"" }
-                if value == #""s1""#, members[0].summary.contains("orchestrator") { value = #""web""# }
-                if member.name == "to" { value = if case .list = member.schema { #"["s2"]"# } else { #""s2""# } }
-                if member.name == "to", members.contains(where: { $0.name == "waits" }) { value = #""1.16""# }
+                if case .text(let kinds) = member.schema, member.name == "kind" {
+                    value = "\"\(kinds[0])\""
+                }
+                if value == #""s1""#, members[0].summary.contains("orchestrator") {
+                    value = #""web""#
+                }
+                if member.name == "to" {
+                    value = if case .list = member.schema { #"["s2"]"# } else { #""s2""# }
+                }
+                if member.name == "to", members.contains(where: { $0.name == "waits" }) {
+                    value = #""1.16""#
+                }
+
                 return "\"\(member.name)\":\(value)"
             }.joined(separator: ",") + "}"
     }
 
     private static var faultForms: [[Schema.Member]] {
         guard case .oneOf(let forms) = FaultSchemas.any else { return [] }
-        return forms.compactMap { form in if case .object(let members) = form { members } else { nil } }
+
+        return forms.compactMap { form in
+            if case .object(let members) = form {
+                members
+            } else {
+                nil
+            }
+        }
     }
 
     @Test func faults_takeWhatIsDescribed_andNothingElse() throws {
         let names = Set(FaultSchemas.any.memberNames)
         expectEqual(names, Set(Self.samples.keys))
+
         for members in Self.faultForms {
             #expect(throws: Never.self) { try Injection(body: Array(Self.body(members).utf8)) }
             let required = members.filter(\.isRequired)
@@ -108,6 +145,7 @@ struct SimDocumentEndpointTests {
                 fewer.remove(at: left)
                 #expect(throws: FaultRefusal.self) { try Injection(body: Array(Self.body(fewer).utf8)) }
             }
+
             let others = names.subtracting(members.map(\.name)).sorted()
             for other in others {
                 let more = members + [Schema.Member(other, other == "to" ? .selector : .any)]
@@ -120,14 +158,20 @@ struct SimDocumentEndpointTests {
         let world = try TestWorld(servers: 3, clients: 1)
         for operation in SimAPI.operations {
             let request = Self.described(operation.method, operation.path)?["requestBody"]
-            guard let schema = request?["content"]?["application/json"]?["schema"], let fields = schema["properties"]
-            else { continue }
-            let names = fields.members.map(\.name), path = operation.path + (operation.path.hasSuffix("/") ? "x" : "")
+            guard let schema = request?["content"]?["application/json"]?["schema"],
+                let fields = schema["properties"]
+            else {
+                continue
+            }
+
+            let names = fields.members.map(\.name)
+            let path = operation.path + (operation.path.hasSuffix("/") ? "x" : "")
             for name in names {
                 let answer = world.send(operation.method.name, path, "{\"\(name)\":[]}", at: "s1")
                 expectEqual(answer?.status, 400)
                 expectEqual(answer?.text.contains("unknown field"), false)
             }
+
             let unknown = world.send(operation.method.name, path, #"{"no_such":1}"#, at: "s1")?.text ?? ""
             let known = names.isEmpty ? "" : "; the fields are " + names.joined(separator: ", ")
             expectEqual(unknown, "no_such: unknown field" + known)
@@ -138,7 +182,8 @@ struct SimDocumentEndpointTests {
     private static func described(_ method: HTTPMethod, _ path: String) -> JSONValue? {
         let paths = SimDocument.json["paths"]?.members ?? []
         return paths.first { $0.name == path || path.hasSuffix("/") && $0.name.hasPrefix(path + "{") }?.value[
-            method.name.lowercased()]
+            method.name.lowercased()
+        ]
     }
 
     @Test func wireAndJournal_takeWhatIsDescribed() throws {
@@ -163,29 +208,50 @@ struct SimDocumentEndpointTests {
     ]
 
     @Test func answers_haveWhatIsDescribed_andEachMemberOccurs() throws {
-        let world = try TestWorld(servers: 3, clients: 1, json: #"{"simulation":{"instance_counts":"web=2"}}"#)
+        let world = try TestWorld(
+            servers: 3,
+            clients: 1,
+            json: #"{"simulation":{"instance_counts":"web=2"}}"#
+        )
+
         var checker = SchemaChecker()
         let orders = Self.faultForms.map { ("POST", "/sim/v1/faults", Self.body($0)) }
         let others = [
-            ("PUT", "/sim/v1/clock", #"{"mode":"paused"}"#), ("POST", "/sim/v1/clock/advance", #"{"by":"5s"}"#),
-            ("POST", "/sim/v1/elections", ""), ("GET", "/sim/v1/seed", ""), ("GET", "/sim/v1/trace", ""),
-            ("GET", "/sim/v1/clock", ""), ("GET", "/sim/v1/faults", ""), ("GET", "/sim/v1/cluster", ""),
-            ("GET", "/sim/v1/instances", ""), ("DELETE", "/sim/v1/faults", ""), ("GET", "/sim/v1/cluster", ""),
+            ("PUT", "/sim/v1/clock", #"{"mode":"paused"}"#),
+            ("POST", "/sim/v1/clock/advance", #"{"by":"5s"}"#),
+            ("POST", "/sim/v1/elections", ""),
+            ("GET", "/sim/v1/seed", ""),
+            ("GET", "/sim/v1/trace", ""),
+            ("GET", "/sim/v1/clock", ""),
+            ("GET", "/sim/v1/faults", ""),
+            ("GET", "/sim/v1/cluster", ""),
+            ("GET", "/sim/v1/instances", ""),
+            ("DELETE", "/sim/v1/faults", ""),
+            ("GET", "/sim/v1/cluster", ""),
             ("POST", "/sim/v1/reset", ""),
         ]
+
         let match = #""method":"GET","path":"/v1/kv/*","query":{"index":true},"agent":"s1","client":"@","token":"""#
         let rule =
             #"{"id":"r","match":{\#(match)},"actions":["hang"],"probability":"1/3","after":1,"count":2,"#
             + #""for":"1h","carried_out":true,"also_waiting":true}"#
         let wire = [
-            ("POST", "/sim/v1/wire", rule), ("POST", "/sim/v1/wire", #"{"action":{"reset":{}}}"#),
-            ("GET", "/v1/kv/x?index=1&wait=1s&hash=h", ""), ("GET", "/v1/status/leader", ""),
-            ("DELETE", "/sim/v1/wire", ""), ("GET", "/v1/kv/x?index=1&wait=1s", ""), ("GET", "/v1/kv/x?token=t", ""),
-            ("GET", "/sim/v1/journal", ""), ("GET", "/sim/v1/journal/summary", ""),
-            ("POST", "/sim/v1/journal/verify", #"{"at_most":0}"#), ("DELETE", "/sim/v1/journal", ""),
-            ("POST", "/sim/v1/failures", #"{"name":"index-zero"}"#), ("GET", "/sim/v1/failures", ""),
+            ("POST", "/sim/v1/wire", rule),
+            ("POST", "/sim/v1/wire", #"{"action":{"reset":{}}}"#),
+            ("GET", "/v1/kv/x?index=1&wait=1s&hash=h", ""),
+            ("GET", "/v1/status/leader", ""),
+            ("DELETE", "/sim/v1/wire", ""),
+            ("GET", "/v1/kv/x?index=1&wait=1s", ""),
+            ("GET", "/v1/kv/x?token=t", ""),
+            ("GET", "/sim/v1/journal", ""),
+            ("GET", "/sim/v1/journal/summary", ""),
+            ("POST", "/sim/v1/journal/verify", #"{"at_most":0}"#),
+            ("DELETE", "/sim/v1/journal", ""),
+            ("POST", "/sim/v1/failures", #"{"name":"index-zero"}"#),
+            ("GET", "/sim/v1/failures", ""),
             ("DELETE", "/sim/v1/failures", ""),
         ]
+
         for (method, path, body) in wire + others + orders.filter({ !$0.2.contains("leave") }) + others {
             let answered = world.send(method, path, body, at: "c1", within: .seconds(2))
             guard let answer = answered, answer.status == 200, path.hasPrefix("/sim/") else { continue }
@@ -194,10 +260,12 @@ struct SimDocumentEndpointTests {
             let value = try require(JSONValue.reading(Array(answer.text.utf8)))
             checker.check(value, against: schema, at: path)
         }
+
         let large = try TestWorld(servers: 1, clients: 60).send("GET", "/sim/v1/cluster", at: "s1")?.text ?? ""
         let groups = try require(JSONValue.reading(Array(large.utf8)))
         checker.check(groups, against: .object([("$ref", .string("/Cluster"))]), at: "a large cluster")
         expect(checker.problems.isEmpty, "\(checker.problems)")
+
         for (name, schema) in SimDocument.schemas.members where !Self.asked.contains(name) {
             // Only DNS queries have a DNS status.
             let missing = Set(schema.memberNames.map { name + "." + $0 }).subtracting(checker.seen).subtracting([
@@ -214,22 +282,38 @@ private enum FaultSchemas {
         Fault.forms.map { form in
             let end = Fault.momentaryKinds.contains(form.name) ? [] : [lifetime]
             return .object([.init("kind", .text([form.name]), form.summary)] + form.members + end)
-        })
+        }
+    )
 
     static let active = Schema.object(
         [
             .init("id", .text(), "The fault's ID: f1, f2 ... in the order of injection."),
             .init("kind", .text(Fault.names)),
         ] + fields + [
-            .init("since", .time), .init("until", .time, optional: true, "When the fault ends by itself."),
+            .init("since", .time),
+            .init(
+                "until",
+                .time,
+                optional: true,
+                "When the fault ends by itself."
+            ),
             .init("agents", .list(.text()), "The names of the affected agents."),
             .init("waits_for", .text(), optional: true, "What a deployment or an upgrade waits for."),
             .init(
-                "notes", .list(.text()), optional: true, "The warnings and advice of an upgrade so far, oldest first."),
-        ])
+                "notes",
+                .list(.text()),
+                optional: true,
+                "The warnings and advice of an upgrade so far, oldest first."
+            ),
+        ]
+    )
 
     private static let lifetime = Schema.Member(
-        "for", .duration, optional: true, "How long the fault lasts, in virtual time. Default: until it is undone.")
+        "for",
+        .duration,
+        optional: true,
+        "How long the fault lasts, in virtual time. Default: until it is undone."
+    )
 
     private static var fields: [Schema.Member] {
         (Fault.forms.flatMap(\.members) + [lifetime]).distinct.map {
@@ -254,26 +338,42 @@ private struct SchemaChecker {
     mutating func check(_ value: JSONValue, against schema: JSONValue, at place: String) {
         if case .string(let reference)? = schema["$ref"] {
             let name = String(reference.split(separator: "/").last ?? "")
-            guard let named = SimDocument.schemas[name] else { return problems.append("\(place): no schema \(name)") }
+            guard let named = SimDocument.schemas[name] else {
+                return problems.append("\(place): no schema \(name)")
+            }
             return check(value, against: named, at: name)
         }
+
         if let forms = schema["anyOf"]?.elements {
             let fits = forms.contains { form in
                 var trial = SchemaChecker()
                 trial.check(value, against: form, at: place)
                 return trial.problems.isEmpty
             }
-            if !fits { problems.append("\(place): fits no form") }
+
+            if !fits {
+                problems.append("\(place): fits no form")
+            }
+
             return
         }
+
         switch (schema["type"]?.text, value) {
-        case (nil, _), ("boolean", .bool), ("number", .number), ("null", .null): break
-        case ("integer", .number(let text)): if Int(text) == nil { problems.append("\(place): \(text)") }
+        case (nil, _), ("boolean", .bool), ("number", .number), ("null", .null):
+            break
+        case ("integer", .number(let text)):
+            if Int(text) == nil {
+                problems.append("\(place): \(text)")
+            }
         case ("string", .string(let text)):
             let values = schema["enum"]?.elements.map(\.text) ?? []
-            if !values.isEmpty && !values.contains(text) { problems.append("\(place): \(text)") }
+            if !values.isEmpty && !values.contains(text) {
+                problems.append("\(place): \(text)")
+            }
         case ("array", .array(let elements)):
-            for element in elements { check(element, against: schema["items"] ?? .null, at: place) }
+            for element in elements {
+                check(element, against: schema["items"] ?? .null, at: place)
+            }
         case ("object", .object(let members)):
             for member in members {
                 guard let description = schema["properties"]?[member.name] else {
@@ -286,7 +386,8 @@ private struct SchemaChecker {
             for case .string(let name) in schema["required"]?.elements ?? [] where value[name] == nil {
                 problems.append("\(place): \(name) is missing")
             }
-        default: problems.append("\(place): \(value)")
+        default:
+            problems.append("\(place): \(value)")
         }
     }
 }

@@ -16,6 +16,7 @@ struct SimEndpointTests {
         let answer = world.send("POST", "/sim/v1/clock")
         expectEqual(answer.status.code, 405)
         expectEqual(answer.headers[.allow], "GET,PUT")
+
         let (status, text) = world.text("GET", "/sim/v1/nothing")
         expectEqual(status, 404)
         expect(text, contains: "/sim/v1/openapi.json")

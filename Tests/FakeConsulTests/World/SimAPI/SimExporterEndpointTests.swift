@@ -8,12 +8,20 @@ import Testing
 /// The simulated consul_exporter. Names and labels are those of the real one, and its values are what an agent says.
 struct SimExporterEndpointTests {
     private static func series(_ world: TestWorld, _ query: String = "") -> [String: String] {
-        let text = world.send("GET", "/sim/v1/exporter/metrics" + query, at: "s1", within: .seconds(20))?.text ?? ""
+        let text =
+            world.send(
+                "GET",
+                "/sim/v1/exporter/metrics" + query,
+                at: "s1",
+                within: .seconds(20)
+            )?.text ?? ""
+
         var series: [String: String] = [:]
         for line in text.split(separator: "\n") where !line.hasPrefix("#") {
             guard let space = line.lastIndex(of: " ") else { continue }
             series[String(line[..<space])] = String(line[space...].dropFirst())
         }
+
         return series
     }
 
@@ -26,7 +34,10 @@ struct SimExporterEndpointTests {
         world.advance(by: .seconds(1))
         let series = Self.series(world, "?prefix=limits/")
         let expected = [
-            "consul_up": "1", "consul_raft_leader": "1", "consul_raft_peers": "3", "consul_catalog_services": "2",
+            "consul_up": "1",
+            "consul_raft_leader": "1",
+            "consul_raft_peers": "3",
+            "consul_catalog_services": "2",
             #"consul_serf_lan_member_status{member="s2"}"#: "1",
             #"consul_serf_lan_member_info{member="c1",role="node",version="1.22.0"}"#: "1",
             #"consul_serf_wan_member_status{dc="dc1",member="s3.dc1"}"#: "1",
@@ -35,9 +46,14 @@ struct SimExporterEndpointTests {
             #"consul_health_node_status{check="serfHealth",node="s1",status="passing"}"#: "1",
             #"consul_health_node_status{check="serfHealth",node="s1",status="critical"}"#: "0",
             #"consul_health_service_status{check="service:web-1",node="c1",service_id="web-1",service_name="web",status="critical"}"#:
-                "1", #"consul_catalog_kv{key="limits/max"}"#: "12.5",
+                "1",
+            #"consul_catalog_kv{key="limits/max"}"#: "12.5",
         ]
-        for (name, value) in expected { expectEqual(series[name], value, "\(name)") }
+
+        for (name, value) in expected {
+            expectEqual(series[name], value, "\(name)")
+        }
+
         expectEqual(series.keys.count { $0.hasPrefix("consul_catalog_kv") }, 1)
     }
 

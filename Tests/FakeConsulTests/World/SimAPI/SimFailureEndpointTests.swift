@@ -12,11 +12,13 @@ struct SimFailureEndpointTests {
         expectEqual(produced.status, 200)
         expect(produced.text, contains: "\"C17\"")
         expectEqual(world.text("GET", "/v1/kv/a").text, "ACL not found")
+
         let listed = JSONValue.reading(Array(world.text("GET", "/sim/v1/failures").text.utf8))
         guard case .array(let entries)? = listed else {
             Issue.record("no list")
             return
         }
+
         expectEqual(entries.count, Failure.all.count)
         expectEqual(entries.count { $0["active"] == .bool(true) }, 1)
         expectEqual(world.text("DELETE", "/sim/v1/failures/acl-not-found").status, 200)
@@ -29,6 +31,7 @@ struct SimFailureEndpointTests {
         for name in ["C9", "slow-answers"] {
             expectEqual(world.text("POST", "/sim/v1/failures", #"{"name":"\#(name)"}"#).status, 200)
         }
+
         expectEqual(world.world.activeFailures, ["index-zero", "slow-answers"])
         expect(world.text("DELETE", "/sim/v1/failures").text, contains: "slow-answers")
         expect(world.world.wire.isIdle)
@@ -45,9 +48,12 @@ struct SimFailureEndpointTests {
     }
 
     @Test(arguments: [
-        ("{}", 400, "name: is required"), (#"{"name":"nonsense"}"#, 404, "index-goes-back"),
-        (#"{"name":"gossip-flap"}"#, 400, "several servers"), (#"{"name":"C1","x":1}"#, 400, "x"),
-    ]) func wrongOrder_isRefused(_ body: String, _ status: Int, _ words: String) throws {
+        ("{}", 400, "name: is required"),
+        (#"{"name":"nonsense"}"#, 404, "index-goes-back"),
+        (#"{"name":"gossip-flap"}"#, 400, "several servers"),
+        (#"{"name":"C1","x":1}"#, 400, "x"),
+    ])
+    func wrongOrder_isRefused(_ body: String, _ status: Int, _ words: String) throws {
         let world = try TestWorld()
         let answer = world.text("POST", "/sim/v1/failures", body)
         expectEqual(answer.status, status, "\(answer)")

@@ -9,7 +9,9 @@ struct DERReader {
     private var position: Int
     private let end: Int
 
-    init(_ bytes: [UInt8]) { self.init(bytes, 0..<bytes.count) }
+    init(_ bytes: [UInt8]) {
+        self.init(bytes, 0..<bytes.count)
+    }
 
     private init(_ bytes: [UInt8], _ range: Range<Int>) {
         self.bytes = bytes
@@ -39,11 +41,16 @@ struct DERReader {
     mutating func next() throws(CryptoError) -> (tag: Tag, content: DERReader, whole: [UInt8]) {
         let start = position
         guard end - position >= 2 else { throw Self.truncated }
+
         let tag = bytes[position]
-        guard tag & 0x1f != 0x1f else { throw CryptoError("asn1: structure error: base 128 integer too large") }
+        guard tag & 0x1f != 0x1f else {
+            throw CryptoError("asn1: structure error: base 128 integer too large")
+        }
+
         position += 1
         let count = try length()
         guard count <= end - position else { throw Self.truncated }
+
         let content = position..<position + count
         position = content.upperBound
         return (tag, DERReader(bytes, content), Array(bytes[start..<position]))
@@ -53,14 +60,17 @@ struct DERReader {
         let first = bytes[position]
         position += 1
         guard first & 0x80 != 0 else { return Int(first) }
+
         let size = Int(first & 0x7f)
         guard size > 0 else { throw CryptoError("asn1: syntax error: indefinite length found (not DER)") }
         guard size <= 4 else { throw CryptoError("asn1: structure error: length too large") }
         guard end - position >= size else { throw Self.truncated }
+
         let value = bytes[position..<position + size].reduce(0) { $0 << 8 | Int($1) }
         guard bytes[position] != 0, value >= 0x80 else {
             throw CryptoError("asn1: structure error: superfluous leading zeros in length")
         }
+
         position += size
         return value
     }
@@ -83,9 +93,14 @@ extension DERReader.Tag {
     static let generalizedTime: UInt8 = 0x18
 
     /// An explicit tag `[number]`, which wraps a complete value.
-    static func explicit(_ number: UInt8) -> UInt8 { 0xa0 | number }
+    static func explicit(_ number: UInt8) -> UInt8 {
+        0xa0 | number
+    }
+
     /// An implicit tag `[number]`, which replaces the tag of a primitive value.
-    static func implicit(_ number: UInt8) -> UInt8 { 0x80 | number }
+    static func implicit(_ number: UInt8) -> UInt8 {
+        0x80 | number
+    }
 }
 
 extension DERReader {
@@ -103,13 +118,17 @@ extension DERReader {
     /// Reads an integer from 0 to 2³¹ − 1.
     mutating func readSmall() throws(CryptoError) -> Int {
         let digits = try readUnsigned()
-        guard BigEndian.bitCount(digits) < 32 else { throw CryptoError("asn1: structure error: integer too large") }
+        guard BigEndian.bitCount(digits) < 32 else {
+            throw CryptoError("asn1: structure error: integer too large")
+        }
         return digits.reduce(0) { $0 << 8 | Int($1) }
     }
 
     mutating func readBoolean() throws(CryptoError) -> Bool {
         let content = try read(.boolean).rest
-        guard content == [0] || content == [0xff] else { throw CryptoError("asn1: syntax error: invalid boolean") }
+        guard content == [0] || content == [0xff] else {
+            throw CryptoError("asn1: syntax error: invalid boolean")
+        }
         return content == [0xff]
     }
 
@@ -124,26 +143,48 @@ extension DERReader {
 
     mutating func readByteString() throws(CryptoError) -> [UInt8] {
         let bits = try readBits()
-        guard bits.unused == 0 else { throw CryptoError("asn1: syntax error: invalid padding bits in BIT STRING") }
+        guard bits.unused == 0 else {
+            throw CryptoError("asn1: syntax error: invalid padding bits in BIT STRING")
+        }
         return bits.bytes
     }
 
-    mutating func readObjectID() throws(CryptoError) -> ObjectID { ObjectID(encoded: try read(.objectID).rest) }
+    mutating func readObjectID() throws(CryptoError) -> ObjectID {
+        ObjectID(encoded: try read(.objectID).rest)
+    }
 
     /// Reads a `UTCTime` or `GeneralizedTime` in the form of RFC 5280, 4.1.2.5. Returns seconds since 1970.
     mutating func readTime() throws(CryptoError) -> Int64 {
         let (tag, content, _) = try next()
         let text = content.rest
         let yearDigits = tag == .utcTime ? 2 : tag == .generalizedTime ? 4 : 0
-        guard yearDigits > 0, text.count == yearDigits + 11, text.last == UInt8(ascii: "Z"),
+        guard yearDigits > 0,
+            text.count == yearDigits + 11,
+            text.last == UInt8(ascii: "Z"),
             text.dropLast().allSatisfy({ (0x30...0x39).contains($0) })
-        else { throw CryptoError("x509: malformed UTCTime") }
-        func number(_ range: Range<Int>) -> Int { text[range].reduce(0) { $0 * 10 + Int($1 - 0x30) } }
+        else {
+            throw CryptoError("x509: malformed UTCTime")
+        }
+
+        func number(_ range: Range<Int>) -> Int {
+            text[range].reduce(0) { $0 * 10 + Int($1 - 0x30) }
+        }
+
         var year = number(0..<yearDigits)
-        if yearDigits == 2 { year += year < 50 ? 2000 : 1900 }
+        if yearDigits == 2 {
+            year += year < 50 ? 2000 : 1900
+        }
+
         let fields = (0..<5).map { number(yearDigits + 2 * $0..<yearDigits + 2 * $0 + 2) }
-        guard (1...12).contains(fields[0]), (1...31).contains(fields[1]), fields[2] < 24, fields[3] < 60, fields[4] < 60
-        else { throw CryptoError("x509: malformed UTCTime") }
+        guard (1...12).contains(fields[0]),
+            (1...31).contains(fields[1]),
+            fields[2] < 24,
+            fields[3] < 60,
+            fields[4] < 60
+        else {
+            throw CryptoError("x509: malformed UTCTime")
+        }
+
         let days = CivilTime.daysSinceEpoch(year: year, month: fields[0], day: fields[1])
         return Int64(days) * 86_400 + Int64(fields[2] * 3600 + fields[3] * 60 + fields[4])
     }
@@ -159,9 +200,13 @@ struct DERWriter {
         return writer.bytes
     }
 
-    static func sequence(_ write: (inout DERWriter) -> Void) -> [UInt8] { make { $0.sequence(write) } }
+    static func sequence(_ write: (inout DERWriter) -> Void) -> [UInt8] {
+        make { $0.sequence(write) }
+    }
 
-    mutating func raw(_ encoded: [UInt8]) { bytes += encoded }
+    mutating func raw(_ encoded: [UInt8]) {
+        bytes += encoded
+    }
 
     mutating func value(_ tag: DERReader.Tag, _ content: [UInt8]) {
         bytes.append(tag)
@@ -172,25 +217,46 @@ struct DERWriter {
             bytes.append(0x80 | UInt8(digits.count))
             bytes += digits
         }
+
         bytes += content
     }
 
-    mutating func constructed(_ tag: DERReader.Tag, _ write: (inout DERWriter) -> Void) { value(tag, Self.make(write)) }
+    mutating func constructed(_ tag: DERReader.Tag, _ write: (inout DERWriter) -> Void) {
+        value(tag, Self.make(write))
+    }
 
-    mutating func sequence(_ write: (inout DERWriter) -> Void) { constructed(.sequence, write) }
+    mutating func sequence(_ write: (inout DERWriter) -> Void) {
+        constructed(.sequence, write)
+    }
 
     mutating func unsigned(_ number: [UInt8]) {
         let digits = BigEndian.trimmed(number)
         value(.integer, (digits.first ?? 0x80) & 0x80 != 0 ? [0] + digits : digits)
     }
 
-    mutating func unsigned(_ number: UInt64) { unsigned(number.bigEndianBytes) }
+    mutating func unsigned(_ number: UInt64) {
+        unsigned(number.bigEndianBytes)
+    }
 
-    mutating func boolean(_ flag: Bool) { value(.boolean, [flag ? 0xff : 0]) }
-    mutating func null() { value(.null, []) }
-    mutating func octets(_ content: [UInt8]) { value(.octetString, content) }
-    mutating func bits(_ content: [UInt8], unused: UInt8 = 0) { value(.bitString, [unused] + content) }
-    mutating func objectID(_ id: ObjectID) { value(.objectID, id.encoded) }
+    mutating func boolean(_ flag: Bool) {
+        value(.boolean, [flag ? 0xff : 0])
+    }
+
+    mutating func null() {
+        value(.null, [])
+    }
+
+    mutating func octets(_ content: [UInt8]) {
+        value(.octetString, content)
+    }
+
+    mutating func bits(_ content: [UInt8], unused: UInt8 = 0) {
+        value(.bitString, [unused] + content)
+    }
+
+    mutating func objectID(_ id: ObjectID) {
+        value(.objectID, id.encoded)
+    }
 
     /// Writes a text as `PrintableString` if possible, else as `UTF8String`.
     mutating func text(_ text: String) {
@@ -200,6 +266,7 @@ struct DERWriter {
             default: " '()+,-./:=?".utf8.contains(byte)
             }
         }
+
         value(isPrintable ? .printableString : .utf8String, Array(text.utf8))
     }
 

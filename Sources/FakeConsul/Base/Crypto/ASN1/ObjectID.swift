@@ -4,7 +4,9 @@
 struct ObjectID: Equatable, Sendable {
     let encoded: [UInt8]
 
-    init(encoded: [UInt8]) { self.encoded = encoded }
+    init(encoded: [UInt8]) {
+        self.encoded = encoded
+    }
 
     /// Encodes an identifier from its numbers. The first two share a byte (X.690, 8.19).
     init(_ first: UInt64, _ second: UInt64, _ rest: UInt64...) {

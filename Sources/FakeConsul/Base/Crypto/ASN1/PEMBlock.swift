@@ -14,10 +14,13 @@ struct PEMBlock: Sendable {
             lines += digits[start..<min(start + 64, digits.count)]
             lines.append(0x0a)
         }
+
         return String(decoding: lines, as: UTF8.self) + "-----END \(type)-----\n"
     }
 
-    static func first(in text: String) -> PEMBlock? { blocks(in: text, limit: 1).first }
+    static func first(in text: String) -> PEMBlock? {
+        blocks(in: text, limit: 1).first
+    }
 
     static func blocks(in text: String, limit: Int = .max) -> [PEMBlock] {
         var blocks: [PEMBlock] = []
@@ -30,20 +33,28 @@ struct PEMBlock: Sendable {
                 if let open, open.type == type, let bytes = try? Base64.standard.decode(open.digits) {
                     blocks.append(PEMBlock(type: type, bytes: bytes))
                 }
+
                 open = nil
-                if blocks.count >= limit { break }
+                if blocks.count >= limit {
+                    break
+                }
             } else if !line.contains(UInt8(ascii: ":")) {
                 open?.digits += line
             }
         }
+
         return blocks
     }
 
     private static func name(in line: [UInt8], behind prefix: StaticString) -> String? {
         let count = prefix.utf8CodeUnitCount
-        guard line.count >= count + 5, line.suffix(5).allSatisfy({ $0 == UInt8(ascii: "-") }),
+        guard line.count >= count + 5,
+            line.suffix(5).allSatisfy({ $0 == UInt8(ascii: "-") }),
             zip(line, UnsafeBufferPointer(start: prefix.utf8Start, count: count)).allSatisfy({ $0 == $1 })
-        else { return nil }
+        else {
+            return nil
+        }
+
         return String(decoding: line[count..<line.count - 5], as: UTF8.self)
     }
 

@@ -3,7 +3,9 @@
 /// A prime curve of FIPS 186-4 (D.1.2), `y² = x³ − 3x + b`. Coordinates are elements of `field`, scalars of `order`.
 struct NISTCurve<Field: PrimeField>: Sendable {
     /// A point in Jacobian coordinates. The point at infinity has a zero `z`.
-    struct Point: Sendable { var x, y, z: Field.Element }
+    struct Point: Sendable {
+        var x, y, z: Field.Element
+    }
 
     let field, order: Field
     let generator: Point
@@ -18,27 +20,45 @@ struct NISTCurve<Field: PrimeField>: Sendable {
         self.field = Field(modulus: bytes(field))
         self.order = Field(modulus: bytes(order))
         self.b = self.field.reduced(bytes(b))
-        generator = Point(x: self.field.reduced(bytes(x)), y: self.field.reduced(bytes(y)), z: self.field.one)
+        generator = Point(
+            x: self.field.reduced(bytes(x)),
+            y: self.field.reduced(bytes(y)),
+            z: self.field.one
+        )
+
         guard isPrecomputed else { return }
+
         var sums = [infinity]
         var base = generator
         for tooth in 0..<8 {
-            if tooth > 0 { for _ in 0..<self.order.size { base = double(base) } }
+            if tooth > 0 {
+                for _ in 0..<self.order.size {
+                    base = double(base)
+                }
+            }
             sums += sums.map { add($0, base) }
         }
+
         multiples = sums
     }
 
     var infinity: Point { Point(x: field.one, y: field.one, z: field.zero) }
 
-    func isInfinity(_ point: Point) -> Bool { point.z == field.zero }
+    func isInfinity(_ point: Point) -> Bool {
+        point.z == field.zero
+    }
 
     /// Decodes an uncompressed point. Returns nil if it is not on the curve.
     func point(_ bytes: [UInt8]) -> Point? {
         let size = field.size
-        guard bytes.count == 2 * size + 1, bytes[0] == 4, let x = field.element(Array(bytes[1...size])),
+        guard bytes.count == 2 * size + 1,
+            bytes[0] == 4,
+            let x = field.element(Array(bytes[1...size])),
             let y = field.element(Array(bytes[(size + 1)...]))
-        else { return nil }
+        else {
+            return nil
+        }
+
         let cube = field.multiply(field.square(x), x)
         let right = field.add(field.subtract(cube, field.multiply(x, field.element(3))), b)
         return field.square(y) == right ? Point(x: x, y: y, z: field.one) : nil
@@ -74,14 +94,26 @@ struct NISTCurve<Field: PrimeField>: Sendable {
 
     /// Uses "add-1998-cmo-2". Infinity, equal points and opposite points need cases of their own.
     func add(_ p: Point, _ q: Point) -> Point {
-        if isInfinity(p) { return q }
-        if isInfinity(q) { return p }
-        let (pz, qz) = (field.square(p.z), field.square(q.z))
-        let (u1, u2) = (field.multiply(p.x, qz), field.multiply(q.x, pz))
+        if isInfinity(p) {
+            return q
+        }
+        if isInfinity(q) {
+            return p
+        }
+
+        let pz = field.square(p.z)
+        let qz = field.square(q.z)
+        let u1 = field.multiply(p.x, qz)
+        let u2 = field.multiply(q.x, pz)
         let s1 = field.multiply(p.y, field.multiply(q.z, qz))
         let s2 = field.multiply(q.y, field.multiply(p.z, pz))
-        let (h, r) = (field.subtract(u2, u1), field.subtract(s2, s1))
-        if h == field.zero { return r == field.zero ? double(p) : infinity }
+        let h = field.subtract(u2, u1)
+        let r = field.subtract(s2, s1)
+
+        if h == field.zero {
+            return r == field.zero ? double(p) : infinity
+        }
+
         let square = field.square(h)
         let cube = field.multiply(h, square)
         let v = field.multiply(u1, square)
@@ -97,7 +129,9 @@ struct NISTCurve<Field: PrimeField>: Sendable {
     /// Returns `scalar × generator`. This is a comb with eight teeth: each step uses eight bits of the scalar.
     func multiplyGenerator(_ scalar: Field.Element) -> Point {
         guard !multiples.isEmpty else { return multiply(scalar, generator) }
-        let (bytes, size) = (order.bytes(scalar), order.size)
+
+        let bytes = order.bytes(scalar)
+        let size = order.size
         var sum = infinity
         for column in (0..<size).reversed() {
             var index = 0
@@ -105,9 +139,13 @@ struct NISTCurve<Field: PrimeField>: Sendable {
                 let place = column + tooth * size
                 index = index << 1 | Int(bytes[size - 1 - place / 8] >> UInt8(place % 8) & 1)
             }
+
             sum = double(sum)
-            if index > 0 { sum = add(sum, multiples[index]) }
+            if index > 0 {
+                sum = add(sum, multiples[index])
+            }
         }
+
         return sum
     }
 }
@@ -128,37 +166,71 @@ extension NISTCurve: CurveGroup {
         return bytes(multiplyGenerator(scalar))
     }
 
-    func isPrivateKey(_ key: [UInt8]) -> Bool { order.element(key).map { $0 != order.zero } ?? false }
+    func isPrivateKey(_ key: [UInt8]) -> Bool {
+        order.element(key).map { $0 != order.zero } ?? false
+    }
 
-    @_specialize(where Field == Field256) func isPublicKey(_ bytes: [UInt8]) -> Bool { point(bytes) != nil }
+    @_specialize(where Field == Field256) func isPublicKey(_ bytes: [UInt8]) -> Bool {
+        point(bytes) != nil
+    }
 
     /// Returns the two numbers of the signature, each as long as the order. Returns nil if the key is invalid.
-    @_specialize(where Field == Field256) func sign(_ hash: [UInt8], key: [UInt8], _ algorithm: HashAlgorithm) -> (
-        r: [UInt8], s: [UInt8]
-    )? {
+    @_specialize(where Field == Field256) func sign(
+        _ hash: [UInt8],
+        key: [UInt8],
+        _ algorithm: HashAlgorithm
+    ) -> (r: [UInt8], s: [UInt8])? {
         guard let secret = order.element(key), secret != order.zero else { return nil }
+
         let message = order.reduced(leftmost(hash))
-        var nonces = Nonces(key: order.bytes(secret), message: order.bytes(message), algorithm, order: order)
+        var nonces = Nonces(
+            key: order.bytes(secret),
+            message: order.bytes(message),
+            algorithm,
+            order: order
+        )
+
         while true {
             let nonce = nonces.next()
             let r = order.reduced(field.bytes(affine(multiplyGenerator(nonce)).x))
             let sum = order.add(message, order.multiply(r, secret))
             let s = order.multiply(order.inverse(nonce), sum)
-            if r != order.zero, s != order.zero { return (order.bytes(r), order.bytes(s)) }
+
+            if r != order.zero, s != order.zero {
+                return (order.bytes(r), order.bytes(s))
+            }
         }
     }
 
-    @_specialize(where Field == Field256) func verify(_ hash: [UInt8], r: [UInt8], s: [UInt8], key: [UInt8]) -> Bool {
-        guard let r = order.element(r), let s = order.element(s), r != order.zero, s != order.zero, let key = point(key)
-        else { return false }
+    @_specialize(where Field == Field256) func verify(
+        _ hash: [UInt8],
+        r: [UInt8],
+        s: [UInt8],
+        key: [UInt8]
+    ) -> Bool {
+        guard let r = order.element(r),
+            let s = order.element(s),
+            r != order.zero,
+            s != order.zero,
+            let key = point(key)
+        else {
+            return false
+        }
+
         let inverse = order.inverse(s)
         let message = order.reduced(leftmost(hash))
-        let point = add(multiplyGenerator(order.multiply(message, inverse)), multiply(order.multiply(r, inverse), key))
+        let point = add(
+            multiplyGenerator(order.multiply(message, inverse)),
+            multiply(order.multiply(r, inverse), key)
+        )
+
         return !isInfinity(point) && order.reduced(field.bytes(affine(point).x)) == r
     }
 
     /// Truncates a hash to the order's size. Only P-521's order ends inside a byte, and is longer than any hash here.
-    private func leftmost(_ hash: [UInt8]) -> [UInt8] { Array(hash.prefix(order.size)) }
+    private func leftmost(_ hash: [UInt8]) -> [UInt8] {
+        Array(hash.prefix(order.size))
+    }
 
     /// The nonces for a key and a message (RFC 6979, 3.2).
     private struct Nonces {
@@ -171,6 +243,7 @@ extension NISTCurve: CurveGroup {
             self.order = order
             value = [UInt8](repeating: 1, count: algorithm.size)
             key = [UInt8](repeating: 0, count: algorithm.size)
+
             for separator: UInt8 in [0, 1] {
                 key = algorithm.authenticate(value + [separator] + secret + message, key: key)
                 value = algorithm.authenticate(value, key: key)
@@ -184,11 +257,15 @@ extension NISTCurve: CurveGroup {
                     value = algorithm.authenticate(value, key: key)
                     bytes += value
                 }
+
                 let excess = UInt8(order.size * 8 - BigEndian.bitCount(order.modulus))
                 let candidate = order.element(BigEndian.shiftRight(Array(bytes.prefix(order.size)), excess))
                 key = algorithm.authenticate(value + [0], key: key)
                 value = algorithm.authenticate(value, key: key)
-                if let candidate, candidate != order.zero { return candidate }
+
+                if let candidate, candidate != order.zero {
+                    return candidate
+                }
             }
         }
     }

@@ -3,7 +3,9 @@
 /// Arithmetic on non-negative integers of any size, as big-endian bytes.
 enum BigEndian {
     /// Returns the number without leading zeros; empty for zero.
-    static func trimmed(_ bytes: some Collection<UInt8>) -> [UInt8] { Array(bytes.drop { $0 == 0 }) }
+    static func trimmed(_ bytes: some Collection<UInt8>) -> [UInt8] {
+        Array(bytes.drop { $0 == 0 })
+    }
 
     /// Returns the number in exactly `size` bytes, or nil if it needs more.
     static func padded(_ bytes: [UInt8], to size: Int) -> [UInt8]? {
@@ -13,7 +15,8 @@ enum BigEndian {
     }
 
     static func isLess(_ a: [UInt8], _ b: [UInt8]) -> Bool {
-        let (a, b) = (trimmed(a), trimmed(b))
+        let a = trimmed(a)
+        let b = trimmed(b)
         return a.count == b.count ? a.lexicographicallyPrecedes(b) : a.count < b.count
     }
 
@@ -26,6 +29,7 @@ enum BigEndian {
             result[index] = UInt8(truncatingIfNeeded: value)
             borrow = value < 0 ? 1 : 0
         }
+
         return result
     }
 
@@ -48,8 +52,10 @@ enum BigEndian {
                 product[i + j + 1] = UInt8(truncatingIfNeeded: value)
                 carry = value >> 8
             }
+
             product[i] = UInt8(truncatingIfNeeded: carry)
         }
+
         return trimmed(product)
     }
 
@@ -59,9 +65,12 @@ enum BigEndian {
         for byte in number {
             for bit in (0..<8).reversed() {
                 rest = doubled(rest, plus: byte >> UInt8(bit) & 1)
-                if !isLess(rest, divisor) { rest = trimmed(subtract(rest, divisor)) }
+                if !isLess(rest, divisor) {
+                    rest = trimmed(subtract(rest, divisor))
+                }
             }
         }
+
         return rest
     }
 
@@ -73,6 +82,7 @@ enum BigEndian {
             result[index] = result[index] << 1 | carry
             carry = next
         }
+
         return carry > 0 ? [carry] + result : result
     }
 
@@ -85,7 +95,9 @@ enum BigEndian {
     /// Converts the number to 64-bit limbs, the least significant first. Returns at least `count` limbs.
     static func limbs(_ bytes: [UInt8], count: Int) -> [UInt64] {
         var limbs = [UInt64](repeating: 0, count: max(count, (bytes.count + 7) / 8))
-        for (place, byte) in bytes.reversed().enumerated() { limbs[place / 8] |= UInt64(byte) << UInt64(place % 8 * 8) }
+        for (place, byte) in bytes.reversed().enumerated() {
+            limbs[place / 8] |= UInt64(byte) << UInt64(place % 8 * 8)
+        }
         return limbs
     }
 
@@ -99,7 +111,12 @@ enum BigEndian {
 }
 
 /// Returns the low half of `a + b × c + carry`, and sets `carry` to the high half.
-@inline(__always) func multiplyAdd(_ a: UInt64, _ b: UInt64, _ c: UInt64, _ carry: inout UInt64) -> UInt64 {
+@inline(__always) func multiplyAdd(
+    _ a: UInt64,
+    _ b: UInt64,
+    _ c: UInt64,
+    _ carry: inout UInt64
+) -> UInt64 {
     let (high, low) = b.multipliedFullWidth(by: c)
     let (first, firstCarry) = low.addingReportingOverflow(a)
     let (second, secondCarry) = first.addingReportingOverflow(carry)
@@ -127,6 +144,8 @@ enum BigEndian {
 func montgomeryFactor(_ lowest: UInt64) -> UInt64 {
     // Newton's method: each step doubles the number of correct bits. The first value has three.
     var inverse = lowest
-    for _ in 0..<5 { inverse = inverse &* (2 &- lowest &* inverse) }
+    for _ in 0..<5 {
+        inverse = inverse &* (2 &- lowest &* inverse)
+    }
     return 0 &- inverse
 }

@@ -6,7 +6,12 @@ struct UInt256: Equatable, Sendable {
 
     static let zero = UInt256(w0: 0, w1: 0, w2: 0, w3: 0)
 
-    init(w0: UInt64, w1: UInt64, w2: UInt64, w3: UInt64) { (self.w0, self.w1, self.w2, self.w3) = (w0, w1, w2, w3) }
+    init(w0: UInt64, w1: UInt64, w2: UInt64, w3: UInt64) {
+        self.w0 = w0
+        self.w1 = w1
+        self.w2 = w2
+        self.w3 = w3
+    }
 
     init(bytes: [UInt8]) {
         let limbs = BigEndian.limbs(bytes, count: 4)
@@ -15,14 +20,20 @@ struct UInt256: Equatable, Sendable {
 
     @inline(__always) func adding(_ other: UInt256, _ carry: inout UInt64) -> UInt256 {
         UInt256(
-            w0: addWithCarry(w0, other.w0, &carry), w1: addWithCarry(w1, other.w1, &carry),
-            w2: addWithCarry(w2, other.w2, &carry), w3: addWithCarry(w3, other.w3, &carry))
+            w0: addWithCarry(w0, other.w0, &carry),
+            w1: addWithCarry(w1, other.w1, &carry),
+            w2: addWithCarry(w2, other.w2, &carry),
+            w3: addWithCarry(w3, other.w3, &carry)
+        )
     }
 
     @inline(__always) func subtracting(_ other: UInt256, _ borrow: inout UInt64) -> UInt256 {
         UInt256(
-            w0: subtractWithBorrow(w0, other.w0, &borrow), w1: subtractWithBorrow(w1, other.w1, &borrow),
-            w2: subtractWithBorrow(w2, other.w2, &borrow), w3: subtractWithBorrow(w3, other.w3, &borrow))
+            w0: subtractWithBorrow(w0, other.w0, &borrow),
+            w1: subtractWithBorrow(w1, other.w1, &borrow),
+            w2: subtractWithBorrow(w2, other.w2, &borrow),
+            w3: subtractWithBorrow(w3, other.w3, &borrow)
+        )
     }
 }
 
@@ -38,21 +49,35 @@ struct Field256: PrimeField {
     var zero: UInt256 { .zero }
 
     init(modulus: [UInt8]) {
-        let (digits, bits) = (BigEndian.trimmed(modulus), BigEndian.bitCount(modulus))
-        precondition(bits > 1 && bits <= 256 && digits[digits.count - 1] & 1 == 1, "an odd modulus of up to 256 bits")
+        let digits = BigEndian.trimmed(modulus)
+        let bits = BigEndian.bitCount(modulus)
+        precondition(
+            bits > 1 && bits <= 256 && digits[digits.count - 1] & 1 == 1,
+            "an odd modulus of up to 256 bits"
+        )
+
         self.modulus = digits
         limbs = UInt256(bytes: digits)
         factor = montgomeryFactor(limbs.w0)
         var power = [UInt8](repeating: 0, count: 32)
         power[31 - (bits - 1) / 8] = 1 << UInt8((bits - 1) % 8)
         var value = UInt256(bytes: power)
-        for _ in 0..<(257 - bits) { value = Self.add(value, value, limbs) }
+
+        for _ in 0..<(257 - bits) {
+            value = Self.add(value, value, limbs)
+        }
+
         one = value
-        for _ in 0..<256 { value = Self.add(value, value, limbs) }
+        for _ in 0..<256 {
+            value = Self.add(value, value, limbs)
+        }
+
         square = value
     }
 
-    @inline(__always) func add(_ a: UInt256, _ b: UInt256) -> UInt256 { Self.add(a, b, limbs) }
+    @inline(__always) func add(_ a: UInt256, _ b: UInt256) -> UInt256 {
+        Self.add(a, b, limbs)
+    }
 
     func subtract(_ a: UInt256, _ b: UInt256) -> UInt256 {
         var (borrow, carry): (UInt64, UInt64) = (0, 0)
@@ -72,7 +97,12 @@ struct Field256: PrimeField {
     }
 
     /// Adds `a × b`, then a multiple of the modulus that makes the lowest limb zero, and drops that limb.
-    @inline(__always) private func step(_ t: inout UInt256, _ top: inout UInt64, _ a: UInt256, _ b: UInt64) {
+    @inline(__always) private func step(
+        _ t: inout UInt256,
+        _ top: inout UInt64,
+        _ a: UInt256,
+        _ b: UInt64
+    ) {
         var carry: UInt64 = 0
         t.w0 = multiplyAdd(t.w0, a.w0, b, &carry)
         t.w1 = multiplyAdd(t.w1, a.w1, b, &carry)
@@ -97,7 +127,11 @@ struct Field256: PrimeField {
     }
 
     /// Subtracts the modulus if the number is not below it. `top` is the number's fifth limb.
-    @inline(__always) private static func reduce(_ a: UInt256, _ top: UInt64, _ modulus: UInt256) -> UInt256 {
+    @inline(__always) private static func reduce(
+        _ a: UInt256,
+        _ top: UInt64,
+        _ modulus: UInt256
+    ) -> UInt256 {
         var borrow: UInt64 = 0
         let difference = a.subtracting(modulus, &borrow)
         return top >= borrow ? difference : a

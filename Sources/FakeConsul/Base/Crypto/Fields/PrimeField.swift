@@ -23,24 +23,39 @@ extension PrimeField {
     /// The size of the modulus, and of each encoded element, in bytes.
     var size: Int { modulus.count }
 
-    func square(_ a: Element) -> Element { multiply(a, a) }
-    func double(_ a: Element) -> Element { add(a, a) }
-    func negate(_ a: Element) -> Element { subtract(zero, a) }
+    func square(_ a: Element) -> Element {
+        multiply(a, a)
+    }
+
+    func double(_ a: Element) -> Element {
+        add(a, a)
+    }
+
+    func negate(_ a: Element) -> Element {
+        subtract(zero, a)
+    }
 
     func element(_ small: Int) -> Element {
-        var (sum, power, rest) = (zero, one, small)
+        var sum = zero
+        var power = one
+        var rest = small
         while rest > 0 {
-            if rest & 1 == 1 { sum = add(sum, power) }
+            if rest & 1 == 1 {
+                sum = add(sum, power)
+            }
             power = double(power)
             rest >>= 1
         }
+
         return sum
     }
 
     /// Converts a number of any size, reduced by the modulus.
     func reduced(_ bytes: [UInt8]) -> Element {
         // Nearly all numbers are already below the modulus.
-        if let whole = element(bytes) { return whole }
+        if let whole = element(bytes) {
+            return whole
+        }
         let digit = element(256)
         return bytes.reduce(zero) { add(multiply($0, digit), element(Int($1))) }
     }
@@ -51,21 +66,35 @@ extension PrimeField {
     }
 
     /// Returns the inverse by Fermat's little theorem, so the modulus must be prime. The inverse of zero is zero.
-    func inverse(_ a: Element) -> Element { power(a, BigEndian.subtract(modulus, [2])) }
+    func inverse(_ a: Element) -> Element {
+        power(a, BigEndian.subtract(modulus, [2]))
+    }
 }
 
 /// Combines a value with itself as often as a big-endian number says, using four bits of the number at a time.
 func combine<Value>(
-    _ value: Value, times number: [UInt8], neutral: Value, double: (Value) -> Value, add: (Value, Value) -> Value
+    _ value: Value,
+    times number: [UInt8],
+    neutral: Value,
+    double: (Value) -> Value,
+    add: (Value, Value) -> Value
 ) -> Value {
     var multiples = [neutral, value]
-    for _ in 2..<16 { multiples.append(add(multiples[multiples.count - 1], value)) }
+    for _ in 2..<16 {
+        multiples.append(add(multiples[multiples.count - 1], value))
+    }
+
     var sum = neutral
     for byte in number {
         for digit in [Int(byte >> 4), Int(byte & 15)] {
-            for _ in 0..<4 { sum = double(sum) }
-            if digit > 0 { sum = add(sum, multiples[digit]) }
+            for _ in 0..<4 {
+                sum = double(sum)
+            }
+            if digit > 0 {
+                sum = add(sum, multiples[digit])
+            }
         }
     }
+
     return sum
 }

@@ -11,7 +11,8 @@ struct WideField: PrimeField {
     var zero: [UInt64] { [UInt64](repeating: 0, count: limbs.count) }
 
     init(modulus: [UInt8]) {
-        let (digits, bits) = (BigEndian.trimmed(modulus), BigEndian.bitCount(modulus))
+        let digits = BigEndian.trimmed(modulus)
+        let bits = BigEndian.bitCount(modulus)
         precondition(bits > 1 && digits[digits.count - 1] & 1 == 1, "an odd modulus")
         self.modulus = digits
         let count = (digits.count + 7) / 8
@@ -19,28 +20,43 @@ struct WideField: PrimeField {
         factor = montgomeryFactor(limbs[0])
         var value = [UInt64](repeating: 0, count: count)
         value[(bits - 1) / 64] = 1 << UInt64((bits - 1) % 64)
-        for _ in 0..<(64 * count + 1 - bits) { value = Self.add(value, value, limbs) }
+
+        for _ in 0..<(64 * count + 1 - bits) {
+            value = Self.add(value, value, limbs)
+        }
+
         one = value
         // Computes 2 to the power of `width` in Montgomery form, by squaring and doubling.
         let width = 64 * count
         for bit in (0..<(64 - width.leadingZeroBitCount)).reversed() {
             value = Self.multiply(value, value, limbs, factor)
-            if width >> bit & 1 == 1 { value = Self.add(value, value, limbs) }
+            if width >> bit & 1 == 1 {
+                value = Self.add(value, value, limbs)
+            }
         }
+
         squared = value
     }
 
-    func add(_ a: [UInt64], _ b: [UInt64]) -> [UInt64] { Self.add(a, b, limbs) }
+    func add(_ a: [UInt64], _ b: [UInt64]) -> [UInt64] {
+        Self.add(a, b, limbs)
+    }
 
     func subtract(_ a: [UInt64], _ b: [UInt64]) -> [UInt64] {
         var (r, borrow) = Self.difference(a, b)
         guard borrow != 0 else { return r }
+
         var carry: UInt64 = 0
-        for index in r.indices { r[index] = addWithCarry(r[index], limbs[index], &carry) }
+        for index in r.indices {
+            r[index] = addWithCarry(r[index], limbs[index], &carry)
+        }
+
         return r
     }
 
-    func multiply(_ a: [UInt64], _ b: [UInt64]) -> [UInt64] { Self.multiply(a, b, limbs, factor) }
+    func multiply(_ a: [UInt64], _ b: [UInt64]) -> [UInt64] {
+        Self.multiply(a, b, limbs, factor)
+    }
 
     func element(_ bytes: [UInt8]) -> [UInt64]? {
         guard BigEndian.isLess(bytes, modulus) else { return nil }
@@ -61,6 +77,7 @@ struct WideField: PrimeField {
             sum[index] = addWithCarry(a[index], b[index], &carry)
             index += 1
         }
+
         return reduce(sum, carry, modulus)
     }
 
@@ -72,6 +89,7 @@ struct WideField: PrimeField {
             result[index] = subtractWithBorrow(a[index], b[index], &borrow)
             index += 1
         }
+
         return (result, borrow)
     }
 
@@ -81,7 +99,12 @@ struct WideField: PrimeField {
     }
 
     /// Montgomery multiplication, as in `Field256`. `while` loops are faster than `for` in debug builds.
-    private static func multiply(_ a: [UInt64], _ b: [UInt64], _ modulus: [UInt64], _ factor: UInt64) -> [UInt64] {
+    private static func multiply(
+        _ a: [UInt64],
+        _ b: [UInt64],
+        _ modulus: [UInt64],
+        _ factor: UInt64
+    ) -> [UInt64] {
         let count = modulus.count
         var t = [UInt64](repeating: 0, count: count)
         var top: UInt64 = 0
@@ -95,15 +118,18 @@ struct WideField: PrimeField {
                             t[index] = multiplyAdd(t[index], a[index], digit, &carry)
                             index += 1
                         }
+
                         let (high, overflow) = top.addingReportingOverflow(carry)
                         let m = t[0] &* factor
                         carry = 0
                         _ = multiplyAdd(t[0], m, modulus[0], &carry)
                         index = 1
+
                         while index < count {
                             t[index - 1] = multiplyAdd(t[index], m, modulus[index], &carry)
                             index += 1
                         }
+
                         let (last, lastOverflow) = high.addingReportingOverflow(carry)
                         t[count - 1] = last
                         top = (overflow ? 1 : 0) &+ (lastOverflow ? 1 : 0)
@@ -111,6 +137,7 @@ struct WideField: PrimeField {
                 }
             }
         }
+
         return reduce(t, top, modulus)
     }
 }

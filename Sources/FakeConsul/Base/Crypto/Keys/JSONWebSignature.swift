@@ -13,7 +13,10 @@ struct JSONWebSignature: Sendable {
     init(_ text: String) throws(CryptoError) {
         let token = text.utf8.filter { $0 != 0x20 && !(0x09...0x0d).contains($0) }
         let parts = token.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
-        guard parts.count == 3 else { throw CryptoError("square/go-jose: compact JWS format must have three parts") }
+        guard parts.count == 3 else {
+            throw CryptoError("square/go-jose: compact JWS format must have three parts")
+        }
+
         let header = try Self.decode(parts[0])
         payload = try Self.decode(parts[1])
         signature = try Self.decode(parts[2])
@@ -25,8 +28,16 @@ struct JSONWebSignature: Sendable {
     }
 
     func isSigned(by key: PublicKey) -> Bool {
-        guard !hasUnknownExtension, let (algorithm, size) = Self.algorithm(algorithmName) else { return false }
-        if let size, signature.count != size { return false }
+        guard !hasUnknownExtension,
+            let (algorithm, size) = Self.algorithm(algorithmName)
+        else {
+            return false
+        }
+
+        if let size, signature.count != size {
+            return false
+        }
+
         return key.verify(input, signature: signature, algorithm)
     }
 
@@ -68,7 +79,9 @@ struct JSONWebSignature: Sendable {
     }
 
     private static func listsUnknownExtension(_ value: JSONValue) -> Bool {
-        if value.isNull { return false }
+        if value.isNull {
+            return false
+        }
         guard case .array(let names) = value else { return true }
         return names.contains { $0 != .string("b64") }
     }

@@ -8,6 +8,7 @@ enum PrivateKey: Sendable, Equatable {
     /// Reads the first block of a PEM text. Errors use Consul's wording (`connect.ParseSigner`).
     init(pem: String) throws(CryptoError) {
         guard let block = PEMBlock.first(in: pem) else { throw CryptoError("no PEM-encoded data found") }
+
         switch block.type {
         case "EC PRIVATE KEY": self = try Self.sec1(block.bytes, curve: nil)
         case "RSA PRIVATE KEY": self = .rsa(try RSAPrivateKey(pkcs1: block.bytes))
@@ -20,16 +21,23 @@ enum PrivateKey: Sendable, Equatable {
     private static func sec1(_ bytes: [UInt8], curve named: Curve?) throws(CryptoError) -> PrivateKey {
         do throws(CryptoError) {
             var fields = try DERReader.sequence(bytes)
-            guard try fields.readSmall() == 1 else { throw CryptoError("x509: unknown EC private key version") }
+            guard try fields.readSmall() == 1 else {
+                throw CryptoError("x509: unknown EC private key version")
+            }
+
             let octets = try fields.read(.octetString).rest
             var curve = named
             if curve == nil, var parameters = try fields.readIfPresent(.explicit(0)) {
                 curve = Curve(try parameters.readObjectID())
             }
+
             guard let curve else { throw CryptoError("x509: unknown elliptic curve") }
-            guard let scalar = BigEndian.padded(octets, to: curve.size), curve.group.isPrivateKey(scalar) else {
+            guard let scalar = BigEndian.padded(octets, to: curve.size),
+                curve.group.isPrivateKey(scalar)
+            else {
                 throw CryptoError("x509: invalid elliptic curve private key value")
             }
+
             return .ec(curve, scalar: scalar)
         } catch {
             guard error.message.hasPrefix("asn1: ") else { throw error }
@@ -44,6 +52,7 @@ enum PrivateKey: Sendable, Equatable {
         var algorithm = try fields.read(.sequence)
         let id = try algorithm.readObjectID()
         let key = try fields.read(.octetString).rest
+
         switch id {
         case .rsaEncryption: return .rsa(try RSAPrivateKey(pkcs1: key))
         case .ecPublicKey: return try sec1(key, curve: Curve(try algorithm.readObjectID()))
@@ -56,7 +65,8 @@ enum PrivateKey: Sendable, Equatable {
     /// Returns the same as `pem`, without calculating the public key, which is slow.
     func pem(with publicKey: PublicKey) -> String {
         switch self {
-        case .rsa(let key): PEMBlock(type: "RSA PRIVATE KEY", bytes: key.pkcs1).text
+        case .rsa(let key):
+            PEMBlock(type: "RSA PRIVATE KEY", bytes: key.pkcs1).text
         case .ec(let curve, let scalar):
             PEMBlock(
                 type: "EC PRIVATE KEY",
@@ -89,7 +99,8 @@ enum PrivateKey: Sendable, Equatable {
     func sign(_ message: [UInt8]) -> [UInt8] {
         let hash = HashAlgorithm.sha256.hash(message)
         switch self {
-        case .rsa(let key): return key.signPKCS1(hash, .sha256)
+        case .rsa(let key):
+            return key.signPKCS1(hash, .sha256)
         case .ec(let curve, let scalar):
             guard let (r, s) = curve.group.sign(hash, key: scalar, .sha256) else { return [] }
             return DERWriter.sequence { der in

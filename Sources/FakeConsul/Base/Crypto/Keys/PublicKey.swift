@@ -11,6 +11,7 @@ enum PublicKey: Sendable, Equatable {
         guard let block = PEMBlock.first(in: pem) else {
             throw CryptoError("data does not contain any valid RSA, ECDSA, or ED25519 public keys")
         }
+
         if let key = try? PublicKey(info: block.bytes) {
             self = key
         } else {
@@ -23,6 +24,7 @@ enum PublicKey: Sendable, Equatable {
         var outer = DERReader(info)
         var sequence = try outer.read(.sequence)
         guard outer.isAtEnd else { throw CryptoError("x509: trailing data after ASN.1 of public-key") }
+
         var algorithm = try sequence.read(.sequence)
         let bits = try sequence.readByteString()
         switch try algorithm.readObjectID() {
@@ -40,7 +42,8 @@ enum PublicKey: Sendable, Equatable {
         case .ed25519:
             guard bits.count == 32 else { throw CryptoError("x509: wrong Ed25519 public key size") }
             self = .ed25519(bits)
-        default: throw CryptoError("x509: unknown public key algorithm")
+        default:
+            throw CryptoError("x509: unknown public key algorithm")
         }
     }
 
@@ -59,19 +62,22 @@ enum PublicKey: Sendable, Equatable {
         case .rsa:
             der.objectID(.rsaEncryption)
             der.null()
-        case .ed25519: der.objectID(.ed25519)
+        case .ed25519:
+            der.objectID(.ed25519)
         }
     }
 
     var content: [UInt8] {
         switch self {
-        case .ec(_, let point): point
+        case .ec(_, let point):
+            point
         case .rsa(let key):
             DERWriter.sequence { der in
                 der.unsigned(key.modulus)
                 der.unsigned(key.exponent)
             }
-        case .ed25519(let bytes): bytes
+        case .ed25519(let bytes):
+            bytes
         }
     }
 
@@ -81,11 +87,19 @@ enum PublicKey: Sendable, Equatable {
         case (.ec(let curve, let point), .ecdsa(let hash)):
             let half = signature.count / 2
             return curve.group.verify(
-                hash.hash(message), r: Array(signature[..<half]), s: Array(signature[half...]), key: point)
-        case (.rsa(let key), .rsa(let hash)): return key.verifyPKCS1(hash.hash(message), signature: signature, hash)
-        case (.rsa(let key), .rsaPSS(let hash)): return key.verifyPSS(hash.hash(message), signature: signature, hash)
-        case (.ed25519(let key), .ed25519): return Ed25519.shared.verify(message, signature: signature, key: key)
-        default: return false
+                hash.hash(message),
+                r: Array(signature[..<half]),
+                s: Array(signature[half...]),
+                key: point
+            )
+        case (.rsa(let key), .rsa(let hash)):
+            return key.verifyPKCS1(hash.hash(message), signature: signature, hash)
+        case (.rsa(let key), .rsaPSS(let hash)):
+            return key.verifyPSS(hash.hash(message), signature: signature, hash)
+        case (.ed25519(let key), .ed25519):
+            return Ed25519.shared.verify(message, signature: signature, key: key)
+        default:
+            return false
         }
     }
 
@@ -94,10 +108,17 @@ enum PublicKey: Sendable, Equatable {
         guard case (.ec(let curve, let point), .ecdsa(let hash)) = (self, algorithm) else {
             return verify(message, signature: derSignature, algorithm)
         }
+
         var outer = DERReader(derSignature)
-        guard var sequence = try? outer.read(.sequence), outer.isAtEnd, let r = try? sequence.readUnsigned(),
-            let s = try? sequence.readUnsigned(), sequence.isAtEnd
-        else { return false }
+        guard var sequence = try? outer.read(.sequence),
+            outer.isAtEnd,
+            let r = try? sequence.readUnsigned(),
+            let s = try? sequence.readUnsigned(),
+            sequence.isAtEnd
+        else {
+            return false
+        }
+
         return curve.group.verify(hash.hash(message), r: r, s: s, key: point)
     }
 }

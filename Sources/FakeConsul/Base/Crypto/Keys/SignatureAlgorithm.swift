@@ -22,10 +22,15 @@ enum SignatureAlgorithm: Sendable {
     private static let identified = hashes.map { Self.ecdsa($0) } + hashes.map { Self.rsa($0) } + [.ed25519]
 
     private static func names(_ hash: HashAlgorithm, in identifier: [UInt8]) -> Bool {
-        guard var inner = try? DERReader.sequence(identifier), (try? inner.readObjectID()) == .rsaPSS,
-            var parameters = try? inner.read(.sequence), var first = try? parameters.read(.explicit(0)),
+        guard var inner = try? DERReader.sequence(identifier),
+            (try? inner.readObjectID()) == .rsaPSS,
+            var parameters = try? inner.read(.sequence),
+            var first = try? parameters.read(.explicit(0)),
             var named = try? first.read(.sequence)
-        else { return false }
+        else {
+            return false
+        }
+
         return (try? named.readObjectID()) == hash.objectID
     }
 
@@ -33,7 +38,9 @@ enum SignatureAlgorithm: Sendable {
     var identifier: [UInt8] {
         DERWriter.sequence { der in
             der.objectID(objectID)
-            if case .rsa = self { der.null() }
+            if case .rsa = self {
+                der.null()
+            }
         }
     }
 
@@ -89,6 +96,7 @@ enum HashAlgorithm: Sendable {
             bytes += hash(seed + counter.bigEndianBytes)
             counter += 1
         }
+
         return Array(bytes.prefix(count))
     }
 }

@@ -27,12 +27,16 @@ struct Certificate: Sendable {
     /// Reads the first block of a PEM text. Errors use Consul's wording (`connect.ParseCert`).
     init(pem: String) throws(CryptoError) {
         guard let block = PEMBlock.first(in: pem) else { throw CryptoError("no PEM-encoded data found") }
-        guard block.type == "CERTIFICATE" else { throw CryptoError("first PEM-block should be CERTIFICATE type") }
+        guard block.type == "CERTIFICATE" else {
+            throw CryptoError("first PEM-block should be CERTIFICATE type")
+        }
         try self.init(der: block.bytes)
     }
 
     init(der: [UInt8]) throws(CryptoError) {
-        do throws(CryptoError) { try self.init(reading: der) } catch {
+        do throws(CryptoError) {
+            try self.init(reading: der)
+        } catch {
             throw error.message.hasPrefix("x509: ") ? error : CryptoError("x509: malformed certificate")
         }
     }
@@ -41,6 +45,7 @@ struct Certificate: Sendable {
         var file = DERReader(encoded)
         var outer = try file.read(.sequence)
         guard file.isAtEnd else { throw CryptoError("x509: trailing data") }
+
         der = encoded
         signedPart = try outer.next().whole
         signatureAlgorithm = SignatureAlgorithm(try outer.next().whole)
@@ -50,6 +55,7 @@ struct Certificate: Sendable {
         if var version = try fields.readIfPresent(.explicit(0)), try version.readSmall() > 2 {
             throw CryptoError("x509: invalid version")
         }
+
         serialNumber = try fields.readUnsigned()
         _ = try fields.read(.sequence)
         issuer = DistinguishedName(der: try fields.next().whole)
@@ -114,40 +120,65 @@ struct CertificateTemplate: Sendable {
                 der.time(notBefore)
                 der.time(notAfter)
             }
+
             der.raw(subject.der)
             der.raw(publicKey.info)
             der.constructed(.explicit(3)) { der in
-                der.sequence { der in for part in extensions { part.write(to: &der) } }
+                der.sequence { der in
+                    for part in extensions {
+                        part.write(to: &der)
+                    }
+                }
             }
         }
+
         return try Certificate(der: key.signed(part))
     }
 
     private var extensions: [CertificateExtension] {
         let own = [
-            CertificateExtension(id: .keyUsage, isCritical: true, value: keyUsage.der), extendedKeyUsage,
+            CertificateExtension(id: .keyUsage, isCritical: true, value: keyUsage.der),
+            extendedKeyUsage,
             CertificateExtension(id: .basicConstraints, isCritical: true, value: basicConstraints),
             subjectKeyID.isEmpty
-                ? nil : CertificateExtension(id: .subjectKeyID, value: DERWriter.make { $0.octets(subjectKeyID) }),
+                ? nil
+                : CertificateExtension(
+                    id: .subjectKeyID,
+                    value: DERWriter.make { $0.octets(subjectKeyID) }
+                ),
             authorityKeyID.isEmpty ? nil : CertificateExtension(id: .authorityKeyID, value: authorityKey),
             alternativeNames.isEmpty
                 ? nil
                 : CertificateExtension(
-                    id: .subjectAlternativeName, isCritical: subject.isEmpty, value: alternativeNames.der),
+                    id: .subjectAlternativeName,
+                    isCritical: subject.isEmpty,
+                    value: alternativeNames.der
+                ),
         ]
+
         return own.compactMap { $0 }.filter { extraExtensions[$0.id] == nil } + extraExtensions
     }
 
     private var extendedKeyUsage: CertificateExtension? {
         guard !extendedKeyUsages.isEmpty else { return nil }
-        let list = DERWriter.sequence { der in for id in extendedKeyUsages { der.objectID(id) } }
+
+        let list = DERWriter.sequence { der in
+            for id in extendedKeyUsages {
+                der.objectID(id)
+            }
+        }
+
         return CertificateExtension(id: .extendedKeyUsage, value: list)
     }
 
     private var basicConstraints: [UInt8] {
         DERWriter.sequence { der in
-            if isAuthority { der.boolean(true) }
-            if let pathLength { der.unsigned(UInt64(pathLength)) }
+            if isAuthority {
+                der.boolean(true)
+            }
+            if let pathLength {
+                der.unsigned(UInt64(pathLength))
+            }
         }
     }
 
@@ -158,11 +189,14 @@ struct CertificateTemplate: Sendable {
 struct DistinguishedName: Equatable, Sendable {
     let der: [UInt8]
 
-    init(der: [UInt8]) { self.der = der }
+    init(der: [UInt8]) {
+        self.der = der
+    }
 
     init(commonName: String) {
         der = DERWriter.sequence { der in
             guard !commonName.isEmpty else { return }
+
             der.constructed(.set) { der in
                 der.sequence { der in
                     der.objectID(.commonName)
@@ -177,14 +211,20 @@ struct DistinguishedName: Equatable, Sendable {
     var commonName: String {
         var name = ""
         guard var parts = try? DERReader.sequence(der) else { return name }
+
         while !parts.isAtEnd, var set = try? parts.read(.set) {
             while !set.isAtEnd, var part = try? set.read(.sequence) {
-                guard let id = try? part.readObjectID(), let value = try? part.next(), id == .commonName else {
+                guard let id = try? part.readObjectID(),
+                    let value = try? part.next(),
+                    id == .commonName
+                else {
                     continue
                 }
+
                 name = String(decoding: value.content.rest, as: UTF8.self)
             }
         }
+
         return name
     }
 }

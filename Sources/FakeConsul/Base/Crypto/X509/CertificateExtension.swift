@@ -8,7 +8,9 @@ struct CertificateExtension: Sendable {
     func write(to der: inout DERWriter) {
         der.sequence { der in
             der.objectID(id)
-            if isCritical { der.boolean(true) }
+            if isCritical {
+                der.boolean(true)
+            }
             der.octets(value)
         }
     }
@@ -22,8 +24,14 @@ struct CertificateExtension: Sendable {
             let id = try fields.readObjectID()
             let isCritical = fields.tag == .boolean ? try fields.readBoolean() : false
             extensions.append(
-                CertificateExtension(id: id, isCritical: isCritical, value: try fields.read(.octetString).rest))
+                CertificateExtension(
+                    id: id,
+                    isCritical: isCritical,
+                    value: try fields.read(.octetString).rest
+                )
+            )
         }
+
         return extensions
     }
 }
@@ -56,7 +64,9 @@ struct AlternativeNames: Equatable, Sendable {
     var ipAddresses: [IPAddress] = []
     var uris: [String] = []
 
-    var isEmpty: Bool { dnsNames.isEmpty && emailAddresses.isEmpty && ipAddresses.isEmpty && uris.isEmpty }
+    var isEmpty: Bool {
+        dnsNames.isEmpty && emailAddresses.isEmpty && ipAddresses.isEmpty && uris.isEmpty
+    }
 }
 
 extension AlternativeNames {
@@ -71,25 +81,40 @@ extension AlternativeNames {
             let (tag, content, _) = try names.next()
             let text = String(decoding: content.rest, as: UTF8.self)
             switch tag {
-            case Self.email: emailAddresses.append(text)
-            case Self.dns: dnsNames.append(text)
-            case Self.uri: uris.append(text)
+            case Self.email:
+                emailAddresses.append(text)
+            case Self.dns:
+                dnsNames.append(text)
+            case Self.uri:
+                uris.append(text)
             case Self.ip:
                 guard let address = IPAddress(bytes: content.rest) else {
                     throw CryptoError("x509: cannot parse IP address of length \(content.rest.count)")
                 }
                 ipAddresses.append(address)
-            default: break
+            default:
+                break
             }
         }
     }
 
     var der: [UInt8] {
         DERWriter.sequence { der in
-            for name in dnsNames { der.value(Self.dns, Array(name.utf8)) }
-            for address in emailAddresses { der.value(Self.email, Array(address.utf8)) }
-            for address in ipAddresses { der.value(Self.ip, address.bytes) }
-            for uri in uris { der.value(Self.uri, Array(uri.utf8)) }
+            for name in dnsNames {
+                der.value(Self.dns, Array(name.utf8))
+            }
+
+            for address in emailAddresses {
+                der.value(Self.email, Array(address.utf8))
+            }
+
+            for address in ipAddresses {
+                der.value(Self.ip, address.bytes)
+            }
+
+            for uri in uris {
+                der.value(Self.uri, Array(uri.utf8))
+            }
         }
     }
 }
@@ -105,7 +130,9 @@ struct KeyUsage: OptionSet, Sendable {
     static let certificateSigning = KeyUsage(rawValue: 0x0400)
     static let listSigning = KeyUsage(rawValue: 0x0200)
 
-    init(rawValue: UInt16) { self.rawValue = rawValue }
+    init(rawValue: UInt16) {
+        self.rawValue = rawValue
+    }
 
     init(der: [UInt8]) throws(CryptoError) {
         var reader = DERReader(der)

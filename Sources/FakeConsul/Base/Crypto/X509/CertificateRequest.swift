@@ -25,6 +25,7 @@ struct CertificateRequest: Sendable {
         var file = DERReader(encoded)
         var outer = try file.read(.sequence)
         guard file.isAtEnd else { throw CryptoError("asn1: syntax error: trailing data") }
+
         signedPart = try outer.next().whole
         signatureAlgorithm = SignatureAlgorithm(try outer.next().whole)
         signature = try outer.readByteString()
@@ -44,16 +45,23 @@ struct CertificateRequest: Sendable {
             guard try attribute.readObjectID() == .extensionRequest else { continue }
             return try CertificateExtension.list(attribute.read(.set))
         }
+
         return []
     }
 
     /// Creates a request. The alternative names are critical if the subject is empty.
     init(
-        key: PrivateKey, subject: DistinguishedName = DistinguishedName(commonName: ""), names: AlternativeNames,
+        key: PrivateKey,
+        subject: DistinguishedName = DistinguishedName(commonName: ""),
+        names: AlternativeNames,
         extensions: [CertificateExtension] = []
     ) throws(CryptoError) {
         let alternative = CertificateExtension(
-            id: .subjectAlternativeName, isCritical: subject.isEmpty, value: names.der)
+            id: .subjectAlternativeName,
+            isCritical: subject.isEmpty,
+            value: names.der
+        )
+
         let part = DERWriter.sequence { der in
             der.unsigned(0)
             der.raw(subject.der)
@@ -62,15 +70,22 @@ struct CertificateRequest: Sendable {
                 der.sequence { der in
                     der.objectID(.extensionRequest)
                     der.constructed(.set) { der in
-                        der.sequence { der in for part in extensions + [alternative] { part.write(to: &der) } }
+                        der.sequence { der in
+                            for part in extensions + [alternative] {
+                                part.write(to: &der)
+                            }
+                        }
                     }
                 }
             }
         }
+
         try self.init(der: key.signed(part))
     }
 
     var pem: String { PEMBlock(type: "CERTIFICATE REQUEST", bytes: der).text }
 
-    var isSigned: Bool { signatureAlgorithm.map { publicKey.verify(signedPart, derSignature: signature, $0) } ?? false }
+    var isSigned: Bool {
+        signatureAlgorithm.map { publicKey.verify(signedPart, derSignature: signature, $0) } ?? false
+    }
 }

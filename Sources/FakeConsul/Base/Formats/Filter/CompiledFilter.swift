@@ -10,14 +10,21 @@ struct CompiledFilter: Sendable {
             root = .all([])
             return
         }
-        do throws(FormatError) { self = try FilterExpression(parsing: text).bound(to: schema) } catch {
+
+        do throws(FormatError) {
+            self = try FilterExpression(parsing: text).bound(to: schema)
+        } catch {
             throw error.prefixed
         }
     }
 
-    fileprivate init(root: FilterNode<FilterMatch>) { self.root = root }
+    fileprivate init(root: FilterNode<FilterMatch>) {
+        self.root = root
+    }
 
-    func matches(_ value: some Filterable) -> Bool { Self.holds(root, for: value) }
+    func matches(_ value: some Filterable) -> Bool {
+        Self.holds(root, for: value)
+    }
 
     private static func holds(_ node: FilterNode<FilterMatch>, for value: some Filterable) -> Bool {
         switch node {
@@ -39,11 +46,19 @@ extension FilterExpression {
     /// value to apply it to. It reports errors of the binding without the prefix (`/v1/agent/checks`).
     static func unbound(_ text: String) throws(FormatError) -> FilterExpression? {
         guard !text.isEmpty else { return nil }
-        do throws(FormatError) { return try FilterExpression(parsing: text) } catch { throw error.prefixed }
+        do throws(FormatError) {
+            return try FilterExpression(parsing: text)
+        } catch {
+            throw error.prefixed
+        }
     }
 
     func bound(to schema: FilterSchema) throws(FormatError) -> CompiledFilter {
-        CompiledFilter(root: try root.map { match throws(FormatError) in try FilterMatch(match, for: schema) })
+        CompiledFilter(
+            root: try root.map { match throws(FormatError) in
+                try FilterMatch(match, for: schema)
+            }
+        )
     }
 }
 
@@ -58,12 +73,18 @@ struct FilterMatch: Sendable {
             let name = GoQuote.quote(match.operatorName)
             throw FormatError("Invalid match operator \(name) for selector \(GoQuote.quote(match.path))")
         }
+
         self.match = match
         operand =
-            try match.value.map { raw throws(FormatError) in try Self.operand(raw, of: match, for: kind) } ?? .none
+            try match.value.map { raw throws(FormatError) in
+                try Self.operand(raw, of: match, for: kind)
+            } ?? .none
     }
 
-    private static func kind(at selector: [String], in schema: FilterSchema) throws(FormatError) -> FilterKind {
+    private static func kind(
+        at selector: [String],
+        in schema: FilterSchema
+    ) throws(FormatError) -> FilterKind {
         var kind = FilterKind.record(schema)
         for (depth, name) in selector.enumerated() {
             guard let next = kind.member(name) else {
@@ -72,20 +93,32 @@ struct FilterMatch: Sendable {
             }
             kind = next
         }
+
         return kind
     }
 
-    private static func operand(_ raw: String, of match: FilterExpression.Match, for kind: FilterKind)
-        throws(FormatError) -> FilterOperand
-    {
+    private static func operand(
+        _ raw: String,
+        of match: FilterExpression.Match,
+        for kind: FilterKind
+    ) throws(FormatError) -> FilterOperand {
         if match.comparison == .matches {
-            do throws(FormatError) { return .pattern(try RegularExpression(raw)) } catch {
+            do throws(FormatError) {
+                return .pattern(try RegularExpression(raw))
+            } catch {
                 throw FormatError("Failed to compile regular expression \(GoQuote.quote(raw)): \(error.message)")
             }
         }
-        if match.comparison == .contains, case .string = kind { return .part(ByteSearch(raw)) }
-        do throws(FormatError) { return try kind.operand(raw) } catch {
-            let (value, path) = (GoQuote.quote(raw), GoQuote.quote(match.path))
+
+        if match.comparison == .contains, case .string = kind {
+            return .part(ByteSearch(raw))
+        }
+
+        do throws(FormatError) {
+            return try kind.operand(raw)
+        } catch {
+            let value = GoQuote.quote(raw)
+            let path = GoQuote.quote(match.path)
             throw FormatError("Failed to coerce value \(value) for selector \(path): \(error.message)")
         }
     }
@@ -94,11 +127,16 @@ struct FilterMatch: Sendable {
     func holds(for value: FilterValue?, from depth: Int) -> Bool {
         guard let value else { return matchesMissingValue }
         guard depth < match.selector.count else { return match.isNegated != compare(value) }
+
         switch value {
-        case .record(let record): return holds(for: record.filterValue(match.selector[depth]), from: depth + 1)
-        case .list(let elements): return elements.contains { holds(for: $0, from: depth) }
-        case .lookup(_, let lookUp): return holds(for: lookUp(match.selector[depth]), from: depth + 1)
-        case .string, .bool, .int, .uint, .float: return false
+        case .record(let record):
+            return holds(for: record.filterValue(match.selector[depth]), from: depth + 1)
+        case .list(let elements):
+            return elements.contains { holds(for: $0, from: depth) }
+        case .lookup(_, let lookUp):
+            return holds(for: lookUp(match.selector[depth]), from: depth + 1)
+        case .string, .bool, .int, .uint, .float:
+            return false
         }
     }
 

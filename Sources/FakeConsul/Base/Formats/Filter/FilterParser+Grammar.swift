@@ -21,9 +21,12 @@ extension FilterParser {
     mutating func orExpression() -> Node? {
         let start = cursor.position.offset
         if let known = groups[start] {
-            if known.node != nil { cursor = known.end }
+            if known.node != nil {
+                cursor = known.end
+            }
             return known.node
         }
+
         depth += 1
         defer { depth -= 1 }
         let node = depth > Self.maximumDepth ? refuse("Expression is nested too deeply") : alternatives()
@@ -32,11 +35,15 @@ extension FilterParser {
     }
 
     private mutating func alternatives() -> Node? {
-        rule("OrExpression") { $0.chain("or", of: { $0.andExpression() }).map { $0.count == 1 ? $0[0] : .any($0) } }
+        rule("OrExpression") {
+            $0.chain("or", of: { $0.andExpression() }).map { $0.count == 1 ? $0[0] : .any($0) }
+        }
     }
 
     private mutating func andExpression() -> Node? {
-        rule("AndExpression") { $0.chain("and", of: { $0.notExpression() }).map { $0.count == 1 ? $0[0] : .all($0) } }
+        rule("AndExpression") {
+            $0.chain("and", of: { $0.notExpression() }).map { $0.count == 1 ? $0[0] : .all($0) }
+        }
     }
 
     private mutating func chain(_ word: String, of part: (inout FilterParser) -> Node?) -> [Node]? {
@@ -53,16 +60,26 @@ extension FilterParser {
             var starts: [Cursor] = []
             while true {
                 starts.append(parser.cursor)
-                if parser.attempt({ $0.literal("not") && $0.space() ? true : nil }) == nil { break }
+                if parser.attempt({ $0.literal("not") && $0.space() ? true : nil }) == nil {
+                    break
+                }
             }
+
             // If nothing follows the last `not`, that word itself may be a selector or a value.
             while let start = starts.popLast() {
                 parser.cursor = start
                 guard let node = parser.parenthesizedExpression() else { continue }
-                if starts.count % 2 == 0 { return node }
-                if case .not(let inner) = node { return inner }
+
+                if starts.count % 2 == 0 {
+                    return node
+                }
+                if case .not(let inner) = node {
+                    return inner
+                }
+
                 return .not(node)
             }
+
             return nil
         }
     }
@@ -98,17 +115,23 @@ extension FilterParser {
     private typealias Operator = (comparison: FilterComparison, isNegated: Bool)
 
     mutating func matchExpression() -> Node? {
-        rule("\"match\"") { $0.selectorOperatorValue() ?? $0.selectorOperator() ?? $0.valueOperatorSelector() }
+        rule("\"match\"") {
+            $0.selectorOperatorValue() ?? $0.selectorOperator() ?? $0.valueOperatorSelector()
+        }
     }
 
     private mutating func selectorOperatorValue() -> Node? {
         rule("\"match\"") { parser in
             guard let selector = parser.selector() else { return nil }
+
             let operation =
                 parser.equality() ?? parser.words("MatchContains", ["contains"], (.contains, false)) ?? parser.words(
-                    "MatchNotContains", ["not", "contains"], (.contains, true)) ?? parser.words(
-                    "MatchMatches", ["matches"], (.matches, false))
+                    "MatchNotContains",
+                    ["not", "contains"],
+                    (.contains, true)
+                ) ?? parser.words("MatchMatches", ["matches"], (.matches, false))
                 ?? parser.words("MatchNotMatches", ["not", "matches"], (.matches, true))
+
             guard let operation, let value = parser.value() else { return nil }
             return parser.match(selector, operation, value)
         }
@@ -117,9 +140,16 @@ extension FilterParser {
     private mutating func selectorOperator() -> Node? {
         rule("\"match\"") { parser in
             guard let selector = parser.selector() else { return nil }
+
             let operation =
                 parser.words("MatchIsEmpty", ["is", "empty"], (.isEmpty, false), endsInSpace: false)
-                ?? parser.words("MatchIsNotEmpty", ["is", "not", "empty"], (.isEmpty, true), endsInSpace: false)
+                ?? parser.words(
+                    "MatchIsNotEmpty",
+                    ["is", "not", "empty"],
+                    (.isEmpty, true),
+                    endsInSpace: false
+                )
+
             return operation.map { parser.match(selector, $0, nil) }
         }
     }
@@ -148,7 +178,13 @@ extension FilterParser {
 
     private func match(_ selector: [String], _ operation: Operator, _ value: String?) -> Node {
         .match(
-            .init(selector: selector, comparison: operation.comparison, isNegated: operation.isNegated, value: value))
+            .init(
+                selector: selector,
+                comparison: operation.comparison,
+                isNegated: operation.isNegated,
+                value: value
+            )
+        )
     }
 
     private mutating func symbol(_ name: StaticString, _ text: String, _ meaning: Operator) -> Operator? {
@@ -160,11 +196,16 @@ extension FilterParser {
         }
     }
 
-    private mutating func words(_ name: StaticString, _ words: [String], _ meaning: Operator, endsInSpace: Bool = true)
-        -> Operator?
-    {
+    private mutating func words(
+        _ name: StaticString,
+        _ words: [String],
+        _ meaning: Operator,
+        endsInSpace: Bool = true
+    ) -> Operator? {
         rule(name) { parser in
-            for word in words { guard parser.space(), parser.literal(word) else { return nil } }
+            for word in words {
+                guard parser.space(), parser.literal(word) else { return nil }
+            }
             return !endsInSpace || parser.space() ? meaning : nil
         }
     }

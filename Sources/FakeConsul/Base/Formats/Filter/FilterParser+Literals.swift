@@ -6,7 +6,9 @@ extension FilterParser {
         rule("\"selector\"") { parser in
             guard let first = parser.identifier() else { return nil }
             var names = [first]
-            while let next = parser.selectorOrIndex() { names.append(next) }
+            while let next = parser.selectorOrIndex() {
+                names.append(next)
+            }
             return names
         }
     }
@@ -21,7 +23,8 @@ extension FilterParser {
     }
 
     private mutating func selectorOrIndex() -> String? {
-        rule("SelectorOrIndex") { parser in parser.attempt { $0.literal(".") ? $0.identifier() : nil } ?? parser.index()
+        rule("SelectorOrIndex") { parser in
+            parser.attempt { $0.literal(".") ? $0.identifier() : nil } ?? parser.index()
         }
     }
 
@@ -60,7 +63,11 @@ extension FilterParser {
                 return parser.read(from: start)
             }
                 ?? parser.attempt { parser in
-                    guard parser.signedNumber(), parser.isNotAhead({ $0.isAfterNumber() }) else { return nil }
+                    guard parser.signedNumber(),
+                        parser.isNotAhead({ $0.isAfterNumber() })
+                    else {
+                        return nil
+                    }
                     return parser.refuse("Invalid number literal")
                 }
         }
@@ -70,16 +77,26 @@ extension FilterParser {
         _ = literal("-")
         let number: Void? = rule("IntegerOrFloat") { parser in
             if !parser.literal("0") {
-                guard parser.character("[1-9]", { $0.isASCIIDigit && $0 != UInt8(ascii: "0") }) else { return nil }
+                guard parser.character("[1-9]", { $0.isASCIIDigit && $0 != UInt8(ascii: "0") }) else {
+                    return nil
+                }
                 while parser.character("[0-9]", \.isASCIIDigit) {}
             }
+
             _ = parser.attempt { parser in
-                guard parser.literal("."), parser.character("[0-9]", \.isASCIIDigit) else { return nil as Void? }
+                guard parser.literal("."),
+                    parser.character("[0-9]", \.isASCIIDigit)
+                else {
+                    return nil as Void?
+                }
+
                 while parser.character("[0-9]", \.isASCIIDigit) {}
                 return ()
             }
+
             return ()
         }
+
         return number != nil
     }
 
@@ -100,8 +117,10 @@ extension FilterParser {
                 }
                 return GoText.string(bytes)
             }
+
             return parser.quoted(isClosed: false) && parser.isAtEnd()
-                ? parser.refuse("Unterminated string literal") : nil
+                ? parser.refuse("Unterminated string literal")
+                : nil
         }
     }
 
@@ -121,14 +140,20 @@ extension FilterParser {
     mutating func space() -> Bool {
         rule("\"whitespace\"") { parser in
             var isFound = false
-            while parser.character(#"[ \t\r\n]"#, { " \t\r\n".utf8.contains($0) }) { isFound = true }
+            while parser.character(#"[ \t\r\n]"#, { " \t\r\n".utf8.contains($0) }) {
+                isFound = true
+            }
             return isFound ? true : nil
         } ?? false
     }
 
-    mutating func skip() { _ = space() }
+    mutating func skip() {
+        _ = space()
+    }
 
-    mutating func isAtEnd() -> Bool { rule("EOF") { $0.isNotAhead { $0.anyCharacter() } ? true : nil } ?? false }
+    mutating func isAtEnd() -> Bool {
+        rule("EOF") { $0.isNotAhead { $0.anyCharacter() } ? true : nil } ?? false
+    }
 
     private func read(from start: Int) -> String {
         String(decoding: text[start..<cursor.position.offset], as: UTF8.self)

@@ -38,14 +38,18 @@ struct FilterParser {
 
     mutating func parse() throws(FormatError) -> Node {
         let node = input()
-        if node == nil && errors.isEmpty { noteError("no match found, expected: \(expectations)", at: furthest) }
+        if node == nil && errors.isEmpty {
+            noteError("no match found, expected: \(expectations)", at: furthest)
+        }
         guard let node, errors.isEmpty else { throw FormatError(errors.joined(separator: "\n")) }
         return node
     }
 
     private var expectations: String {
         var names = expected.filter { $0 != "!." }.sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
-        if expected.contains("!.") { names.append("EOF") }
+        if expected.contains("!.") {
+            names.append("EOF")
+        }
         guard let last = names.last, names.count > 1 else { return names.first ?? "" }
         return names.dropLast().joined(separator: ", ") + " or " + last
     }
@@ -92,6 +96,7 @@ struct FilterParser {
             }
             read()
         }
+
         note(true, at: start.position, GoQuote.quote(word))
         return true
     }
@@ -99,7 +104,10 @@ struct FilterParser {
     mutating func character(_ name: String, _ isMember: (UInt8) -> Bool) -> Bool {
         let start = cursor.position
         let isFound = cursor.scalar.value < 0x80 && isMember(UInt8(truncatingIfNeeded: cursor.scalar.value))
-        if isFound { read() }
+        if isFound {
+            read()
+        }
+
         note(isFound, at: start, name)
         return isFound
     }
@@ -107,7 +115,10 @@ struct FilterParser {
     mutating func anyCharacter() -> Bool {
         let start = cursor.position
         let isFound = !cursor.scalar.isEnd
-        if isFound { read() }
+        if isFound {
+            read()
+        }
+
         note(isFound, at: start, ".")
         return isFound
     }
@@ -121,28 +132,42 @@ struct FilterParser {
     mutating func noteError(_ reason: String, at position: TextPosition) {
         let place = "\(position.line):\(position.column) (\(position.offset))"
         let message = place + (rule.map { ": rule \($0)" } ?? "") + ": " + reason
-        if errors.count < Self.maximumErrors && !errors.contains(message) { errors.append(message) }
+        if errors.count < Self.maximumErrors && !errors.contains(message) {
+            errors.append(message)
+        }
     }
 
-    private mutating func note(_ success: Bool, at position: TextPosition, _ want: @autoclosure () -> String) {
+    private mutating func note(
+        _ success: Bool,
+        at position: TextPosition,
+        _ want: @autoclosure () -> String
+    ) {
         guard success == isInverted, position.offset >= furthest.offset else { return }
+
         if position.offset > furthest.offset {
             furthest = position
             expected = []
         }
+
         let want = isInverted ? "!" + want() : want()
-        if !expected.contains(want) { expected.append(want) }
+        if !expected.contains(want) {
+            expected.append(want)
+        }
     }
 
     private mutating func read() {
         cursor.position.offset += cursor.scalar.width
         cursor.scalar = text.decodeScalar(at: cursor.position.offset)
         cursor.position.column += 1
+
         if cursor.scalar.value == 0x0a {
             cursor.position.line += 1
             cursor.position.column = 0
         }
-        if cursor.scalar.isInvalid { noteError("invalid encoding", at: cursor.position) }
+
+        if cursor.scalar.isInvalid {
+            noteError("invalid encoding", at: cursor.position)
+        }
     }
 }
 
@@ -173,10 +198,14 @@ indirect enum FilterNode<Match: Sendable>: Sendable {
 
     func map<Other>(_ convert: (Match) throws(FormatError) -> Other) throws(FormatError) -> FilterNode<Other> {
         switch self {
-        case .not(let inner): return .not(try inner.map(convert))
-        case .all(let parts): return .all(try parts.map { part throws(FormatError) in try part.map(convert) })
-        case .any(let parts): return .any(try parts.map { part throws(FormatError) in try part.map(convert) })
-        case .match(let match): return .match(try convert(match))
+        case .not(let inner):
+            return .not(try inner.map(convert))
+        case .all(let parts):
+            return .all(try parts.map { part throws(FormatError) in try part.map(convert) })
+        case .any(let parts):
+            return .any(try parts.map { part throws(FormatError) in try part.map(convert) })
+        case .match(let match):
+            return .match(try convert(match))
         }
     }
 }

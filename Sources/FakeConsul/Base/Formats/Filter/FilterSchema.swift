@@ -5,9 +5,13 @@
 struct FilterSchema: Sendable {
     let member: @Sendable (String) -> FilterKind?
 
-    init(_ member: @escaping @Sendable (String) -> FilterKind?) { self.member = member }
+    init(_ member: @escaping @Sendable (String) -> FilterKind?) {
+        self.member = member
+    }
 
-    init(_ fields: (String, FilterKind)...) { self.init(fields.map { (name: $0.0, kind: $0.1) }) }
+    init(_ fields: (String, FilterKind)...) {
+        self.init(fields.map { (name: $0.0, kind: $0.1) })
+    }
 
     init(_ fields: [(name: String, kind: FilterKind)]) {
         member = { name in fields.first { $0.name.hasSameBytes(as: name) }?.kind }
@@ -39,11 +43,16 @@ indirect enum FilterKind: Sendable {
 
     func supports(_ comparison: FilterComparison) -> Bool {
         switch self {
-        case .string: return [.equal, .contains, .matches].contains(comparison)
-        case .bool, .int, .uint, .float: return comparison == .equal
-        case .list(let element): return comparison == .isEmpty || (comparison == .contains && element.isPrimitive)
-        case .map, .opaqueMap: return comparison == .isEmpty || comparison == .contains
-        case .record: return false
+        case .string:
+            return [.equal, .contains, .matches].contains(comparison)
+        case .bool, .int, .uint, .float:
+            return comparison == .equal
+        case .list(let element):
+            return comparison == .isEmpty || (comparison == .contains && element.isPrimitive)
+        case .map, .opaqueMap:
+            return comparison == .isEmpty || comparison == .contains
+        case .record:
+            return false
         }
     }
 
@@ -90,5 +99,7 @@ enum FilterValue {
     case lookup(count: Int, value: (String) -> FilterValue?)
     case record(any Filterable)
 
-    static func int(_ value: Int) -> FilterValue { .int(Int64(value)) }
+    static func int(_ value: Int) -> FilterValue {
+        .int(Int64(value))
+    }
 }

@@ -13,22 +13,39 @@ extension GoStruct {
     }
 }
 
-extension PlainGoStruct { mutating func writeInPlace(to json: inout JSONWriter) { json.object { members(&$0) } } }
+extension PlainGoStruct {
+    mutating func writeInPlace(to json: inout JSONWriter) {
+        json.object { members(&$0) }
+    }
+}
 
 // MARK: The stored form
 
-extension GoStruct { mutating func fields(_ io: inout some BinaryFields) { members(&io) } }
+extension GoStruct {
+    mutating func fields(_ io: inout some BinaryFields) {
+        members(&io)
+    }
+}
 
 extension BinaryFields {
     @inline(__always) mutating func visit(
-        _ name: StaticString, _ value: inout some GoValue, _ traits: FieldTraits, type: StaticString?
-    ) { if !traits.contains(.notInJSON) { self(&value) } }
+        _ name: StaticString,
+        _ value: inout some GoValue,
+        _ traits: FieldTraits,
+        type: StaticString?
+    ) {
+        if !traits.contains(.notInJSON) {
+            self(&value)
+        }
+    }
 }
 
 // MARK: JSON
 
 extension GoStruct {
-    func write(to json: inout JSONWriter) { json.object { visit(by: &$0) } }
+    func write(to json: inout JSONWriter) {
+        json.object { visit(by: &$0) }
+    }
 
     /// Writes the struct as in responses to transactions, where all nil lists are null.
     func writeAsStored(to json: inout JSONWriter) {
@@ -48,48 +65,86 @@ extension GoStruct {
         members(&object)
     }
 
-    static func read(_ name: String, or alias: String?, type: String?, from object: inout JSONObjectReader) -> Self? {
+    static func read(
+        _ name: String,
+        or alias: String?,
+        type: String?,
+        from object: inout JSONObjectReader
+    ) -> Self? {
         let value = object.struct(name, shape) { Self(&$0) }
         guard let alias else { return value }
+
         let filled = object.struct(alias, shape) { second in
             second.fillsGaps = true
             var filled = value ?? Self()
             filled.members(&second)
             return filled
         }
+
         return filled ?? value
     }
 
-    static func decode(_ value: JSONValue, of name: String, at position: Int, in object: inout JSONObjectReader) -> Self
-    { object.decode(value, shape, field: name, at: position) { Self(&$0) } }
+    static func decode(
+        _ value: JSONValue,
+        of name: String,
+        at position: Int,
+        in object: inout JSONObjectReader
+    ) -> Self {
+        object.decode(value, shape, field: name, at: position) { Self(&$0) }
+    }
 }
 
 extension JSONWriter: FieldVisitor {
-    @inline(__always) func has(_ change: Change) -> Bool { release.has(change) }
+    @inline(__always) func has(_ change: Change) -> Bool {
+        release.has(change)
+    }
 
     @inline(__always) mutating func visit<Value: GoValue>(
-        _ name: StaticString, _ value: inout Value, _ traits: FieldTraits, type: StaticString?
+        _ name: StaticString,
+        _ value: inout Value,
+        _ traits: FieldTraits,
+        type: StaticString?
     ) {
-        if !traits.isDisjoint(with: [.notInJSON, .onlyStored]) { return }
-        if traits.contains(.omitEmpty) && value.isOmitted { return }
+        if !traits.isDisjoint(with: [.notInJSON, .onlyStored]) {
+            return
+        }
+        if traits.contains(.omitEmpty) && value.isOmitted {
+            return
+        }
+
         key(name)
-        if traits.contains(.neverNull) && !showsNil && value.isOmitted { return array { _ in } }
-        if traits.contains(.nanoseconds), let duration = value as? Duration { return int(duration.nanoseconds) }
+        if traits.contains(.neverNull) && !showsNil && value.isOmitted {
+            return array { _ in }
+        }
+        if traits.contains(.nanoseconds), let duration = value as? Duration {
+            return int(duration.nanoseconds)
+        }
+
         value.writeInPlace(to: &self)
     }
 }
 
 extension JSONObjectReader: FieldVisitor {
-    func has(_ change: Change) -> Bool { release.has(change) }
+    func has(_ change: Change) -> Bool {
+        release.has(change)
+    }
 
     mutating func visit<Value: GoValue>(
-        _ name: StaticString, _ value: inout Value, _ traits: FieldTraits, type: StaticString?
+        _ name: StaticString,
+        _ value: inout Value,
+        _ traits: FieldTraits,
+        type: StaticString?
     ) {
         let name = name.description
-        if !traits.isDisjoint(with: [.derived, .notInJSON, .onlyStored]) || skipped.contains(name) { return }
+        if !traits.isDisjoint(with: [.derived, .notInJSON, .onlyStored]) || skipped.contains(name) {
+            return
+        }
+
         let alias = traits.contains(.snakeCase) ? name.snakeCase : nil
         let found = Value.read(name, or: alias, type: type?.description, from: &self) ?? Value.zeroValue
-        if !fillsGaps || value.isOmitted { value = found }
+        if !fillsGaps || value.isOmitted {
+            value = found
+        }
     }
 
     /// Reads all fields of a struct except some, which keep their values.
@@ -109,9 +164,13 @@ extension String {
             let isUpper = letter.isASCIILetter && letter != letter.lowercasedASCII
             let follows = index > 0 && letters[index - 1] == letters[index - 1].lowercasedASCII
             let begins = index + 1 < letters.count && letters[index + 1] != letters[index + 1].uppercasedASCII
-            if index > 0 && isUpper && (follows || begins) { text.append(UInt8(ascii: "_")) }
+            if index > 0 && isUpper && (follows || begins) {
+                text.append(UInt8(ascii: "_"))
+            }
+
             text.append(letter.lowercasedASCII)
         }
+
         return String(decoding: text, as: UTF8.self)
     }
 }
@@ -142,9 +201,16 @@ private struct FilterKindSearch: FieldVisitor {
     var kind: FilterKind?
 
     mutating func visit<Value: GoValue>(
-        _ name: StaticString, _ value: inout Value, _ traits: FieldTraits, type: StaticString?
+        _ name: StaticString,
+        _ value: inout Value,
+        _ traits: FieldTraits,
+        type: StaticString?
     ) {
-        guard name.isEqual(to: self.name), traits.isDisjoint(with: [.unfiltered, .onlyStored]) else { return }
+        guard name.isEqual(to: self.name),
+            traits.isDisjoint(with: [.unfiltered, .onlyStored])
+        else {
+            return
+        }
         kind = Value.filterKind
     }
 }
@@ -153,8 +219,15 @@ private struct FilterValueSearch: FieldVisitor {
     let name: String
     var value: FilterValue?
 
-    mutating func visit(_ name: StaticString, _ value: inout some GoValue, _ traits: FieldTraits, type: StaticString?) {
-        if name.isEqual(to: self.name) { self.value = value.filterValue }
+    mutating func visit(
+        _ name: StaticString,
+        _ value: inout some GoValue,
+        _ traits: FieldTraits,
+        type: StaticString?
+    ) {
+        if name.isEqual(to: self.name) {
+            self.value = value.filterValue
+        }
     }
 }
 
@@ -189,10 +262,15 @@ private struct GoTypeList: FieldVisitor {
     }
 
     mutating func visit<Value: GoValue>(
-        _ name: StaticString, _ value: inout Value, _ traits: FieldTraits, type: StaticString?
+        _ name: StaticString,
+        _ value: inout Value,
+        _ traits: FieldTraits,
+        type: StaticString?
     ) {
         defer { since = nil }
-        if traits.contains(.onlyStored) { return }
+        if traits.contains(.onlyStored) {
+            return
+        }
         let type = traits.contains(.notInJSON) ? .notInJSON(Value.goType) : Value.goType
         fields.append(GoRecord.Field(name: name.description, type: type, since: since))
     }
@@ -201,11 +279,17 @@ private struct GoTypeList: FieldVisitor {
 // MARK: Older releases
 
 extension GoStruct {
-    @discardableResult mutating func cut(to release: ConsulRelease) -> Bool {
-        var cutter = FieldCutter(release: release), copy = self
+    @discardableResult
+    mutating func cut(to release: ConsulRelease) -> Bool {
+        var cutter = FieldCutter(release: release)
+        var copy = self
         copy.members(&cutter)
+
         // Otherwise the value keeps sharing its lists with others.
-        if cutter.hasCut { self = copy }
+        if cutter.hasCut {
+            self = copy
+        }
+
         return cutter.hasCut
     }
 }
@@ -221,10 +305,19 @@ private struct FieldCutter: FieldVisitor {
     }
 
     mutating func visit<Value: GoValue>(
-        _ name: StaticString, _ value: inout Value, _ traits: FieldTraits, type: StaticString?
+        _ name: StaticString,
+        _ value: inout Value,
+        _ traits: FieldTraits,
+        type: StaticString?
     ) {
-        if knowsNext ? value.cut(to: release) : !value.isOmitted { hasCut = true }
-        if !knowsNext { (value, knowsNext) = (.zeroValue, true) }
+        if knowsNext ? value.cut(to: release) : !value.isOmitted {
+            hasCut = true
+        }
+
+        if !knowsNext {
+            value = .zeroValue
+            knowsNext = true
+        }
     }
 }
 
@@ -235,7 +328,10 @@ extension GoStruct {
         isOmitted ? .none : .structure(Self.clientName, hashedFields(release))
     }
 
-    func hashedFields(_ release: ConsulRelease, except skipped: String...) -> [(name: String, value: StructureHash)] {
+    func hashedFields(
+        _ release: ConsulRelease,
+        except skipped: String...
+    ) -> [(name: String, value: StructureHash)] {
         var list = HashList(release: release, skipped: skipped)
         visit(by: &list)
         return list.fields
@@ -247,9 +343,16 @@ private struct HashList: FieldVisitor {
     let skipped: [String]
     var fields: [(name: String, value: StructureHash)] = []
 
-    func has(_ change: Change) -> Bool { release.has(change) }
+    func has(_ change: Change) -> Bool {
+        release.has(change)
+    }
 
-    mutating func visit(_ name: StaticString, _ value: inout some GoValue, _ traits: FieldTraits, type: StaticString?) {
+    mutating func visit(
+        _ name: StaticString,
+        _ value: inout some GoValue,
+        _ traits: FieldTraits,
+        type: StaticString?
+    ) {
         let name = name.description
         guard traits.isDisjoint(with: [.notInJSON, .onlyStored]), !skipped.contains(name) else { return }
         fields.append((name, value.structureHash(release)))

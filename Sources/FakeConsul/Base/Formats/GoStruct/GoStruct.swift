@@ -30,7 +30,12 @@ protocol PlainGoStruct: GoStruct {}
 /// Something that goes through the fields of a struct, such as a writer.
 protocol FieldVisitor {
     /// - Parameter type: the field's type in Go, if the Swift type doesn't show it (`types.CheckID`).
-    mutating func visit(_ name: StaticString, _ value: inout some GoValue, _ traits: FieldTraits, type: StaticString?)
+    mutating func visit(
+        _ name: StaticString,
+        _ value: inout some GoValue,
+        _ traits: FieldTraits,
+        type: StaticString?
+    )
 
     /// Fields that came with a later release stand behind `if field.has(.namedPorts)`, each behind its own. What is
     /// stored has all of them.
@@ -38,12 +43,18 @@ protocol FieldVisitor {
 }
 
 extension FieldVisitor {
-    func has(_ change: Change) -> Bool { true }
+    func has(_ change: Change) -> Bool {
+        true
+    }
 
     @inline(__always) mutating func callAsFunction(
-        _ name: StaticString, _ value: inout some GoValue, _ traits: FieldTraits = FieldTraits(),
+        _ name: StaticString,
+        _ value: inout some GoValue,
+        _ traits: FieldTraits = FieldTraits(),
         type: StaticString? = nil
-    ) { visit(name, &value, traits, type: type) }
+    ) {
+        visit(name, &value, traits, type: type)
+    }
 
     /// Visits a field that our type doesn't have, because it is always zero.
     mutating func zero<Value: GoValue>(_ name: StaticString, _: Value.Type, _ traits: FieldTraits) {
@@ -92,15 +103,26 @@ protocol GoValue: BinaryCodable, JSONWritable {
     mutating func writeInPlace(to json: inout JSONWriter)
 
     /// Sets the fields that a release doesn't know to zero, however deep they are. Returns true if any had a value.
-    @discardableResult mutating func cut(to release: ConsulRelease) -> Bool
+    @discardableResult
+    mutating func cut(to release: ConsulRelease) -> Bool
 
     /// Reads a field. Returns nil if it is absent or null.
-    static func read(_ name: String, or alias: String?, type: String?, from object: inout JSONObjectReader) -> Self?
+    static func read(
+        _ name: String,
+        or alias: String?,
+        type: String?,
+        from object: inout JSONObjectReader
+    ) -> Self?
 }
 
 protocol GoElement: GoValue {
     static var typeName: String { get }
 
     /// Decodes an element of the field with this name. The position is that of the whole field.
-    static func decode(_ value: JSONValue, of name: String, at position: Int, in object: inout JSONObjectReader) -> Self
+    static func decode(
+        _ value: JSONValue,
+        of name: String,
+        at position: Int,
+        in object: inout JSONObjectReader
+    ) -> Self
 }

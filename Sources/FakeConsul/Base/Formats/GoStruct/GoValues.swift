@@ -4,9 +4,14 @@ extension GoValue {
     /// Nil lists and maps are hashed like empty ones.
     static var nilHash: StructureHash { .list([]) }
 
-    @inline(__always) mutating func writeInPlace(to json: inout JSONWriter) { write(to: &json) }
+    @inline(__always) mutating func writeInPlace(to json: inout JSONWriter) {
+        write(to: &json)
+    }
 
-    @discardableResult mutating func cut(to release: ConsulRelease) -> Bool { false }
+    @discardableResult
+    mutating func cut(to release: ConsulRelease) -> Bool {
+        false
+    }
 
     /// Returns the value as a release reads it.
     func known(to release: ConsulRelease) -> Self {
@@ -27,15 +32,26 @@ extension String: GoElement {
     static var filterKind: FilterKind? { .string }
     var isOmitted: Bool { isEmpty }
     var filterValue: FilterValue? { .string(self) }
-    func structureHash(_ release: ConsulRelease) -> StructureHash { .string(self) }
 
-    static func read(_ name: String, or alias: String?, type: String?, from object: inout JSONObjectReader) -> String? {
+    func structureHash(_ release: ConsulRelease) -> StructureHash {
+        .string(self)
+    }
+
+    static func read(
+        _ name: String,
+        or alias: String?,
+        type: String?,
+        from object: inout JSONObjectReader
+    ) -> String? {
         object.string(name, or: alias, type: type ?? typeName)
     }
 
-    static func decode(_ value: JSONValue, of name: String, at position: Int, in object: inout JSONObjectReader)
-        -> String
-    {
+    static func decode(
+        _ value: JSONValue,
+        of name: String,
+        at position: Int,
+        in object: inout JSONObjectReader
+    ) -> String {
         switch value {
         case .string(let text): return text
         case .null: break
@@ -51,9 +67,17 @@ extension Bool: GoValue {
     static var filterKind: FilterKind? { .bool }
     var isOmitted: Bool { !self }
     var filterValue: FilterValue? { .bool(self) }
-    func structureHash(_ release: ConsulRelease) -> StructureHash { .bool(self) }
 
-    static func read(_ name: String, or alias: String?, type: String?, from object: inout JSONObjectReader) -> Bool? {
+    func structureHash(_ release: ConsulRelease) -> StructureHash {
+        .bool(self)
+    }
+
+    static func read(
+        _ name: String,
+        or alias: String?,
+        type: String?,
+        from object: inout JSONObjectReader
+    ) -> Bool? {
         object.bool(name, or: alias, type: type ?? "bool")
     }
 }
@@ -64,9 +88,17 @@ extension Int: GoValue {
     static var filterKind: FilterKind? { .int }
     var isOmitted: Bool { self == 0 }
     var filterValue: FilterValue? { .int(self) }
-    func structureHash(_ release: ConsulRelease) -> StructureHash { .int(Int64(self)) }
 
-    static func read(_ name: String, or alias: String?, type: String?, from object: inout JSONObjectReader) -> Int? {
+    func structureHash(_ release: ConsulRelease) -> StructureHash {
+        .int(Int64(self))
+    }
+
+    static func read(
+        _ name: String,
+        or alias: String?,
+        type: String?,
+        from object: inout JSONObjectReader
+    ) -> Int? {
         object.int(name, or: alias, type: type ?? "int")
     }
 }
@@ -78,22 +110,38 @@ extension Double: GoElement {
     static var filterKind: FilterKind? { .float(bits: 64) }
     var isOmitted: Bool { self == 0 }
     var filterValue: FilterValue? { .float(self) }
-    func structureHash(_ release: ConsulRelease) -> StructureHash { .double(self) }
 
-    static func read(_ name: String, or alias: String?, type: String?, from object: inout JSONObjectReader) -> Double? {
+    func structureHash(_ release: ConsulRelease) -> StructureHash {
+        .double(self)
+    }
+
+    static func read(
+        _ name: String,
+        or alias: String?,
+        type: String?,
+        from object: inout JSONObjectReader
+    ) -> Double? {
         object.double(name)
     }
 
-    static func decode(_ value: JSONValue, of name: String, at position: Int, in object: inout JSONObjectReader)
-        -> Double
-    {
+    static func decode(
+        _ value: JSONValue,
+        of name: String,
+        at position: Int,
+        in object: inout JSONObjectReader
+    ) -> Double {
         switch value {
-        case .null: return 0
+        case .null:
+            return 0
         case .number(let text):
-            if let value = Double(text), value.isFinite { return value }
+            if let value = Double(text), value.isFinite {
+                return value
+            }
             object.refuse(.mismatch(found: "number \(text)", type: typeName), field: name, at: position)
-        default: object.refuse(.mismatch(value, typeName), field: name, at: position)
+        default:
+            object.refuse(.mismatch(value, typeName), field: name, at: position)
         }
+
         return 0
     }
 }
@@ -105,9 +153,17 @@ extension GoValue where Self: FixedWidthInteger & UnsignedInteger {
     static var filterKind: FilterKind? { .uint }
     var isOmitted: Bool { self == 0 }
     var filterValue: FilterValue? { .uint(UInt64(self)) }
-    func structureHash(_ release: ConsulRelease) -> StructureHash { .uint(UInt64(self)) }
 
-    static func read(_ name: String, or alias: String?, type: String?, from object: inout JSONObjectReader) -> Self? {
+    func structureHash(_ release: ConsulRelease) -> StructureHash {
+        .uint(UInt64(self))
+    }
+
+    static func read(
+        _ name: String,
+        or alias: String?,
+        type: String?,
+        from object: inout JSONObjectReader
+    ) -> Self? {
         object.integer(name, as: Self.self, type: type ?? (Self.self == UInt.self ? "uint" : "uint64"))
     }
 }
@@ -122,10 +178,19 @@ extension Duration: GoValue {
     static var filterKind: FilterKind? { .int }
     var isOmitted: Bool { self == .zero }
     var filterValue: FilterValue? { .int(nanoseconds) }
-    func structureHash(_ release: ConsulRelease) -> StructureHash { .int(nanoseconds) }
 
-    static func read(_ name: String, or alias: String?, type: String?, from object: inout JSONObjectReader) -> Duration?
-    { object.duration(name, or: alias) }
+    func structureHash(_ release: ConsulRelease) -> StructureHash {
+        .int(nanoseconds)
+    }
+
+    static func read(
+        _ name: String,
+        or alias: String?,
+        type: String?,
+        from object: inout JSONObjectReader
+    ) -> Duration? {
+        object.duration(name, or: alias)
+    }
 }
 
 /// RFC 3339 in JSON. The first instant stands for Go's zero time, which is earlier.
@@ -135,14 +200,23 @@ extension Instant: GoValue {
     static var filterKind: FilterKind? { nil }
     var isOmitted: Bool { false }
     var filterValue: FilterValue? { nil }
-    func structureHash(_ release: ConsulRelease) -> StructureHash { .int(nanoseconds) }
+
+    func structureHash(_ release: ConsulRelease) -> StructureHash {
+        .int(nanoseconds)
+    }
 
     func write(to json: inout JSONWriter) {
         json.string(self == .zeroValue ? Timestamp.zero : Timestamp.rfc3339(nanoseconds: nanoseconds))
     }
 
-    static func read(_ name: String, or alias: String?, type: String?, from object: inout JSONObjectReader) -> Instant?
-    { object.time(name).map { Instant(nanoseconds: $0) } }
+    static func read(
+        _ name: String,
+        or alias: String?,
+        type: String?,
+        from object: inout JSONObjectReader
+    ) -> Instant? {
+        object.time(name).map { Instant(nanoseconds: $0) }
+    }
 }
 
 /// A pointer, or a list or map that can be nil.
@@ -151,12 +225,24 @@ extension Optional: GoValue where Wrapped: GoValue {
     static var goType: GoType { .pointer(Wrapped.goType) }
     static var filterKind: FilterKind? { Wrapped.filterKind }
     var isOmitted: Bool { self?.isOmitted ?? true }
-    func structureHash(_ release: ConsulRelease) -> StructureHash { self?.structureHash(release) ?? Wrapped.nilHash }
+
+    func structureHash(_ release: ConsulRelease) -> StructureHash {
+        self?.structureHash(release) ?? Wrapped.nilHash
+    }
+
     var filterValue: FilterValue? { self?.filterValue }
 
-    @discardableResult mutating func cut(to release: ConsulRelease) -> Bool { self?.cut(to: release) ?? false }
+    @discardableResult
+    mutating func cut(to release: ConsulRelease) -> Bool {
+        self?.cut(to: release) ?? false
+    }
 
-    static func read(_ name: String, or alias: String?, type: String?, from object: inout JSONObjectReader) -> Self? {
+    static func read(
+        _ name: String,
+        or alias: String?,
+        type: String?,
+        from object: inout JSONObjectReader
+    ) -> Self? {
         Wrapped.read(name, or: alias, type: type, from: &object).map { $0 }
     }
 }
@@ -167,14 +253,25 @@ extension Array: GoValue where Element: GoElement {
     static var filterKind: FilterKind? { Element.filterKind.map { .list($0) } }
     var isOmitted: Bool { isEmpty }
     var filterValue: FilterValue? { .list(compactMap(\.filterValue)) }
-    func structureHash(_ release: ConsulRelease) -> StructureHash { .list(map { $0.structureHash(release) }) }
 
-    @discardableResult mutating func cut(to release: ConsulRelease) -> Bool {
+    func structureHash(_ release: ConsulRelease) -> StructureHash {
+        .list(map { $0.structureHash(release) })
+    }
+
+    @discardableResult
+    mutating func cut(to release: ConsulRelease) -> Bool {
         indices.count { self[$0].cut(to: release) } > 0
     }
 
-    static func read(_ name: String, or alias: String?, type: String?, from object: inout JSONObjectReader) -> Self? {
-        let list = object.elements(name, type ?? typeName) { Element.decode($1, of: name, at: $2, in: &$0) }
+    static func read(
+        _ name: String,
+        or alias: String?,
+        type: String?,
+        from object: inout JSONObjectReader
+    ) -> Self? {
+        let list = object.elements(name, type ?? typeName) {
+            Element.decode($1, of: name, at: $2, in: &$0)
+        }
         guard let alias else { return list }
         let other = read(alias, or: nil, type: type, from: &object)
         return list?.isEmpty == false ? list : other ?? list
@@ -184,13 +281,21 @@ extension Array: GoValue where Element: GoElement {
 extension Array: GoElement where Element: GoElement {
     static var typeName: String { "[]" + Element.typeName }
 
-    static func decode(_ value: JSONValue, of name: String, at position: Int, in object: inout JSONObjectReader) -> Self
-    {
+    static func decode(
+        _ value: JSONValue,
+        of name: String,
+        at position: Int,
+        in object: inout JSONObjectReader
+    ) -> Self {
         switch value {
-        case .array(let elements): return elements.map { Element.decode($0, of: name, at: position, in: &object) }
-        case .null: break
-        default: object.refuse(.mismatch(value, typeName), field: name, at: position)
+        case .array(let elements):
+            return elements.map { Element.decode($0, of: name, at: position, in: &object) }
+        case .null:
+            break
+        default:
+            object.refuse(.mismatch(value, typeName), field: name, at: position)
         }
+
         return []
     }
 }

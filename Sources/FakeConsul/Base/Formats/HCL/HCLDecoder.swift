@@ -17,17 +17,24 @@ struct HCLDecoder {
     /// The number of values that may still be created. Keys that differ only in case could multiply them.
     private var budget: Int
 
-    init(budget: Int) { self.budget = budget }
+    init(budget: Int) {
+        self.budget = budget
+    }
 
     private mutating func spend() throws(FormatError) {
         budget -= 1
-        if budget < 0 { throw FormatError("root: too many values") }
+        if budget < 0 {
+            throw FormatError("root: too many values")
+        }
     }
 
     /// Decodes a value for a key. `old` is the key's current value. If that is a list, the result is added to it.
-    private mutating func value(_ name: String, _ source: HCLNode, over old: HCLValue?, inList: Bool)
-        throws(FormatError) -> HCLValue
-    {
+    private mutating func value(
+        _ name: String,
+        _ source: HCLNode,
+        over old: HCLValue?,
+        inList: Bool
+    ) throws(FormatError) -> HCLValue {
         try spend()
         switch old {
         case .bool: return try source.bool(name)
@@ -40,11 +47,18 @@ struct HCLDecoder {
         }
     }
 
-    private mutating func fresh(_ name: String, _ source: HCLNode, inList: Bool) throws(FormatError) -> HCLValue {
+    private mutating func fresh(
+        _ name: String,
+        _ source: HCLNode,
+        inList: Bool
+    ) throws(FormatError) -> HCLValue {
         switch source {
-        case .item: throw FormatError("\(name): cannot decode into interface: \(source.typeName)")
-        case .items, .object: return inList ? .map(try map(name, source)) : .maps(try maps(name, source))
-        case .list: return .list(try elements(name, source))
+        case .item:
+            throw FormatError("\(name): cannot decode into interface: \(source.typeName)")
+        case .items, .object:
+            return inList ? .map(try map(name, source)) : .maps(try maps(name, source))
+        case .list:
+            return .list(try elements(name, source))
         case .literal(let token):
             switch token.kind {
             case .bool: return try source.bool(name)
@@ -77,35 +91,50 @@ struct HCLDecoder {
         var map = HCLMap()
         var done: Set<[UInt8]> = []
         let blocks = Self.blocks(in: items)
+
         for item in items {
-            guard let key = item.keys.first else { throw source.refused("\(name): map must have string keys") }
+            guard let key = item.keys.first else {
+                throw source.refused("\(name): map must have string keys")
+            }
+
             let bytes = Array(key.name.utf8)
             guard !done.contains(bytes) else { continue }
+
             var part = item.value
             if item.keys.count > 1 {
                 part = .items((blocks[key.folded] ?? []).map { items[$0].droppingFirstKey })
                 done.insert(bytes)
             }
+
             map.set(try value("\(name).\(key.name)", part, over: map[bytes], inList: false), for: bytes)
         }
+
         return map
     }
 
     /// Returns the indices of the items by their first keys, so that lookups are fast. Empty if no block has labels.
     private static func blocks(in items: [HCLItem]) -> [[UInt8]: [Int]] {
         guard items.contains(where: { $0.keys.count > 1 }) else { return [:] }
+
         var places: [[UInt8]: [Int]] = [:]
         for (index, item) in items.enumerated() {
-            if let key = item.keys.first { places[key.folded, default: []].append(index) }
+            if let key = item.keys.first {
+                places[key.folded, default: []].append(index)
+            }
         }
+
         return places
     }
 }
 
-extension HCLItem { var droppingFirstKey: HCLItem { HCLItem(keys: Array(keys.dropFirst()), value: value) } }
+extension HCLItem {
+    var droppingFirstKey: HCLItem { HCLItem(keys: Array(keys.dropFirst()), value: value) }
+}
 
 extension HCLNode {
-    func refused(_ reason: String) -> FormatError { FormatError(at: position, reason) }
+    func refused(_ reason: String) -> FormatError {
+        FormatError(at: position, reason)
+    }
 
     func members(_ name: String) throws(FormatError) -> [HCLItem] {
         switch self {
@@ -125,16 +154,20 @@ extension HCLNode {
         }
     }
 
-    private func literal(_ name: String, _ kinds: HCLToken.Kind..., wanted: String = "type") throws(FormatError)
-        -> HCLToken
-    {
+    private func literal(
+        _ name: String,
+        _ kinds: HCLToken.Kind...,
+        wanted: String = "type"
+    ) throws(FormatError) -> HCLToken {
         guard case .literal(let token) = self, kinds.contains(token.kind) else {
             throw refused("\(name): unknown \(wanted) \(typeName)")
         }
         return token
     }
 
-    func bool(_ name: String) throws(FormatError) -> HCLValue { .bool(try literal(name, .bool).spelling == "true") }
+    func bool(_ name: String) throws(FormatError) -> HCLValue {
+        .bool(try literal(name, .bool).spelling == "true")
+    }
 
     func float(_ name: String) throws(FormatError) -> HCLValue {
         .float(try GoNumber.float(try literal(name, .float, .number).spelling))
@@ -183,6 +216,7 @@ struct HCLMap: Sendable {
             entries.append(Entry(key: key, value: value))
             return
         }
+
         switch (entries[place].value, value) {
         case (.list, .list(let elements)), (.maps, .maps(let elements)): entries[place].added += elements
         default: entries[place].value = value
@@ -195,7 +229,8 @@ struct HCLMap: Sendable {
                 let value = entry.value.json
                 let whole = entry.added.isEmpty ? value : .array(value.elements + entry.added.map(\.json))
                 return (name: GoText.string(entry.key), value: whole)
-            })
+            }
+        )
     }
 }
 

@@ -10,7 +10,9 @@ struct HCLJSONParser {
     static func parse(_ text: [UInt8]) throws(FormatError) -> [HCLItem] {
         var parser = HCLJSONParser(scanner: HCLScanner(text, isJSON: true))
         let result = Result { () throws(FormatError) in try parser.root() }
-        if let error = parser.scanner.error { throw error }
+        if let error = parser.scanner.error {
+            throw error
+        }
         return flattened(try result.get())
     }
 
@@ -29,14 +31,23 @@ struct HCLJSONParser {
     private mutating func object() throws(FormatError) -> [HCLItem] {
         depth += 1
         defer { depth -= 1 }
-        if depth > HCLParser.maximumDepth { throw FormatError("\(token.position): nested too deeply") }
+
+        if depth > HCLParser.maximumDepth {
+            throw FormatError("\(token.position): nested too deeply")
+        }
+
         var items: [HCLItem] = []
         repeat {
-            do throws(FormatError) { items.append(try item()) } catch {
-                if error != .endOfText && token.kind != .rightBrace { throw error }
+            do throws(FormatError) {
+                items.append(try item())
+            } catch {
+                if error != .endOfText && token.kind != .rightBrace {
+                    throw error
+                }
                 return items
             }
         } while scan() == .comma
+
         return items
     }
 
@@ -50,6 +61,7 @@ struct HCLJSONParser {
             default: throw FormatError("expected: STRING got: \(token.kind.rawValue)")
             }
         }
+
         guard !keys.isEmpty else { throw FormatError("expected: STRING got: COLON") }
         return HCLItem(keys: keys, value: try value())
     }
@@ -100,9 +112,18 @@ struct HCLJSONParser {
             return members.flatMap { blocks(of: HCLItem(keys: item.keys + $0.keys, value: $0.value)) }
         case .list(let elements, _) where !elements.isEmpty && elements.allSatisfy(\.isObject):
             return elements.flatMap { blocks(of: HCLItem(keys: item.keys, value: $0)) }
-        default: return [item]
+        default:
+            return [item]
         }
     }
 }
 
-extension HCLNode { fileprivate var isObject: Bool { if case .object = self { true } else { false } } }
+extension HCLNode {
+    fileprivate var isObject: Bool {
+        if case .object = self {
+            true
+        } else {
+            false
+        }
+    }
+}

@@ -22,10 +22,16 @@ struct HCLParser {
     /// - Parameter isStrict: true to throw if HCL sets an argument twice, and for all errors within blocks, like
     ///   v1.0.1-vault-7.
     static func parse(_ text: [UInt8], isStrict: Bool = false) throws(FormatError) -> [HCLItem] {
-        if isJSON(text) { return try HCLJSONParser.parse(text) }
+        if isJSON(text) {
+            return try HCLJSONParser.parse(text)
+        }
+
         var parser = HCLParser(text, isStrict: isStrict)
         let (items, error) = parser.items(isNested: false)
-        if let error = parser.scanner.error ?? error { throw error }
+        if let error = parser.scanner.error ?? error {
+            throw error
+        }
+
         return items
     }
 
@@ -33,7 +39,9 @@ struct HCLParser {
         var offset = 0
         while true {
             let scalar = text.decodeScalar(at: offset)
-            guard Unicode.Scalar(scalar.value)?.properties.isWhitespace == true else { return scalar.value == 0x7b }
+            guard Unicode.Scalar(scalar.value)?.properties.isWhitespace == true else {
+                return scalar.value == 0x7b
+            }
             offset += scalar.width
         }
     }
@@ -45,12 +53,22 @@ struct HCLParser {
         }
     }
 
-    @discardableResult private mutating func scan() -> HCLToken {
-        if isPending { isPending = false } else { repeat { token = scanner.scan() } while token.kind == .comment }
+    @discardableResult
+    private mutating func scan() -> HCLToken {
+        if isPending {
+            isPending = false
+        } else {
+            repeat {
+                token = scanner.scan()
+            } while token.kind == .comment
+        }
+
         return token
     }
 
-    private func refused(_ reason: String) -> FormatError { FormatError(at: token.position, reason) }
+    private func refused(_ reason: String) -> FormatError {
+        FormatError(at: token.position, reason)
+    }
 
     /// Reads items up to the closing brace or the end. After an error, it also returns the items before it.
     private mutating func items(isNested: Bool) -> ([HCLItem], FormatError?) {
@@ -60,12 +78,20 @@ struct HCLParser {
             if isNested {
                 scan()
                 isPending = true
-                if token.kind == .rightBrace { return (items, nil) }
+                if token.kind == .rightBrace {
+                    return (items, nil)
+                }
             }
-            do throws(FormatError) { items.append(try item(&arguments)) } catch {
+
+            do throws(FormatError) {
+                items.append(try item(&arguments))
+            } catch {
                 return (items, error == .endOfText ? nil : error)
             }
-            if scan().kind != .comma { isPending = true }
+
+            if scan().kind != .comma {
+                isPending = true
+            }
         }
     }
 
@@ -79,24 +105,34 @@ struct HCLParser {
             default: throw error
             }
         }
+
         let value: HCLNode
         let isArgument = token.kind == .assign
         switch token.kind {
-        case .assign: value = try self.value()
-        case .leftBrace: value = try object()
+        case .assign:
+            value = try self.value()
+        case .leftBrace:
+            value = try object()
         default:
             let names = keys.map(\.spelling).joined(separator: " ")
             throw refused("key '\(names)' expected start of object ('{') or assignment ('=')")
         }
+
         scan()
         isPending = true
+
         if isStrict, isArgument, !arguments.insert(keys[0].spelling).inserted {
             throw FormatError(
                 "The argument \(GoQuote.quote(keys[0].spelling)) at \(keys[0].position) was already set. "
-                    + "Each argument can only be defined once")
+                    + "Each argument can only be defined once"
+            )
         }
+
         var named: [HCLItem.Key] = []
-        for key in keys { named.append(try HCLItem.Key(key)) }
+        for key in keys {
+            named.append(try HCLItem.Key(key))
+        }
+
         return HCLItem(keys: named, value: value)
     }
 
@@ -105,15 +141,24 @@ struct HCLParser {
         var keys: [HCLToken] = []
         while true {
             switch scan().kind {
-            case .identifier, .string: keys.append(token)
-            case .end: return (keys, .endOfText)
+            case .identifier, .string:
+                keys.append(token)
+            case .end:
+                return (keys, .endOfText)
             case .assign:
-                if keys.count > 1 { throw refused("nested object expected: LBRACE got: ASSIGN") }
-                if keys.isEmpty { throw refused("no object keys found!") }
+                if keys.count > 1 {
+                    throw refused("nested object expected: LBRACE got: ASSIGN")
+                }
+                if keys.isEmpty {
+                    throw refused("no object keys found!")
+                }
                 return (keys, nil)
-            case .leftBrace: return (keys, keys.isEmpty ? refused("expected: IDENT | STRING got: LBRACE") : nil)
-            case .illegal: return (keys, refused("illegal character"))
-            default: return (keys, refused("expected: IDENT | STRING | ASSIGN | LBRACE got: \(token.kind.rawValue)"))
+            case .leftBrace:
+                return (keys, keys.isEmpty ? refused("expected: IDENT | STRING got: LBRACE") : nil)
+            case .illegal:
+                return (keys, refused("illegal character"))
+            default:
+                return (keys, refused("expected: IDENT | STRING | ASSIGN | LBRACE got: \(token.kind.rawValue)"))
             }
         }
     }
@@ -130,7 +175,9 @@ struct HCLParser {
 
     private mutating func enter() throws(FormatError) {
         depth += 1
-        if depth > Self.maximumDepth { throw refused("nested too deeply") }
+        if depth > Self.maximumDepth {
+            throw refused("nested too deeply")
+        }
     }
 
     private mutating func object() throws(FormatError) -> HCLNode {
@@ -138,8 +185,14 @@ struct HCLParser {
         defer { depth -= 1 }
         let start = token.position
         let (items, error) = items(isNested: true)
-        if let error, isStrict || token.kind != .rightBrace { throw error }
-        if scan().kind != .rightBrace { throw refused("object expected closing RBRACE got: \(token.kind.rawValue)") }
+
+        if let error, isStrict || token.kind != .rightBrace {
+            throw error
+        }
+        if scan().kind != .rightBrace {
+            throw refused("object expected closing RBRACE got: \(token.kind.rawValue)")
+        }
+
         return .object(items, at: start)
     }
 
@@ -149,11 +202,13 @@ struct HCLParser {
         let start = token.position
         var elements: [HCLNode] = []
         var needsComma = false
+
         while true {
             let kind = scan().kind
             if needsComma, kind != .comma, kind != .rightBracket {
                 throw refused("error parsing list, expected comma or list end, got: \(kind.rawValue)")
             }
+
             switch kind {
             case .bool, .number, .float, .string, .heredoc:
                 elements.append(.literal(token))
@@ -163,21 +218,34 @@ struct HCLParser {
                 isPending = true
                 needsComma = false
             case .leftBrace:
-                elements.append(try element("object") { parser throws(FormatError) in try parser.object() })
+                elements.append(
+                    try element("object") { parser throws(FormatError) in
+                        try parser.object()
+                    }
+                )
                 needsComma = true
-            case .leftBracket: elements.append(try element("list") { parser throws(FormatError) in try parser.list() })
-            case .rightBracket: return .list(elements, at: start)
-            default: throw refused("unexpected token while parsing list: \(kind.rawValue)")
+            case .leftBracket:
+                elements.append(try element("list") { parser throws(FormatError) in try parser.list() })
+            case .rightBracket:
+                return .list(elements, at: start)
+            default:
+                throw refused("unexpected token while parsing list: \(kind.rawValue)")
             }
         }
     }
 
-    private mutating func element(_ name: String, _ read: (inout HCLParser) throws(FormatError) -> HCLNode)
-        throws(FormatError) -> HCLNode
-    {
+    private mutating func element(
+        _ name: String,
+        _ read: (inout HCLParser) throws(FormatError) -> HCLNode
+    ) throws(FormatError) -> HCLNode {
         let start = token.position
-        do throws(FormatError) { return try read(&self) } catch {
-            throw FormatError(at: start, "error while trying to parse \(name) within list: \(error.message)")
+        do throws(FormatError) {
+            return try read(&self)
+        } catch {
+            throw FormatError(
+                at: start,
+                "error while trying to parse \(name) within list: \(error.message)"
+            )
         }
     }
 }
@@ -217,6 +285,7 @@ extension HCLItem.Key {
     static func folded(_ name: String) -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(name.utf8.count)
+
         for scalar in name.unicodeScalars {
             if scalar.isASCII {
                 bytes.append(UInt8(truncatingIfNeeded: scalar.value).uppercasedASCII)
@@ -224,6 +293,7 @@ extension HCLItem.Key {
                 bytes.appendScalar(CaseFolding.variants(of: scalar.value).min() ?? scalar.value)
             }
         }
+
         return bytes
     }
 }

@@ -23,6 +23,7 @@ struct HCLRecord {
         } else {
             item = nil
         }
+
         switch (node, item) {
         case (.literal, let item?): items = [item]
         case (.object(let items, _), _), (.items(let items), _): self.items = items
@@ -41,7 +42,9 @@ struct HCLRecord {
     /// Returns the text of a field, or nil if it is missing. If there are several, the last one counts.
     func string(_ field: String) throws(FormatError) -> String? {
         var text: String?
-        for source in sources(of: field) { text = try source.string("\(name).\(field)") }
+        for source in sources(of: field) {
+            text = try source.string("\(name).\(field)")
+        }
         return text
     }
 
@@ -52,6 +55,7 @@ struct HCLRecord {
                 records.append(try HCLRecord("\(name).\(field)[\(index)]", part.nested))
             }
         }
+
         return records
     }
 
@@ -61,8 +65,13 @@ struct HCLRecord {
         let found = items.filter { $0.keys.first?.folded == name }.map(\.droppingFirstKey)
         let labelled = found.filter { !$0.keys.isEmpty }
         let plain = found.filter(\.keys.isEmpty).map { item in
-            if case .object(let items, _) = item.value { HCLNode.items(items) } else { item.value }
+            if case .object(let items, _) = item.value {
+                HCLNode.items(items)
+            } else {
+                item.value
+            }
         }
+
         return (labelled.isEmpty ? [] : [.items(labelled)]) + plain
     }
 }
@@ -71,6 +80,12 @@ extension HCLNode {
     /// Turns a block with two labels into a block that contains a block. This reverses the flattening of JSON.
     fileprivate var nested: HCLNode {
         guard case .item(let item) = self, item.keys.count == 2 else { return self }
-        return .item(HCLItem(keys: [item.keys[0]], value: .object([item.droppingFirstKey], at: TextPosition())))
+
+        return .item(
+            HCLItem(
+                keys: [item.keys[0]],
+                value: .object([item.droppingFirstKey], at: TextPosition())
+            )
+        )
     }
 }

@@ -3,24 +3,44 @@
 /// Tokens by their first character. hashicorp/hcl reads a text as JSON if it begins with a brace.
 extension HCLScanner {
     mutating func scanToken(_ first: UInt32) -> HCLToken.Kind {
-        if Self.isLetter(first) { return scanWord() }
-        if Self.isDecimal(first) { return scanNumber(first) }
+        if Self.isLetter(first) {
+            return scanWord()
+        }
+        if Self.isDecimal(first) {
+            return scanNumber(first)
+        }
+
         switch Unicode.Scalar(first) {
-        case "\0": return .end
-        case "\"": return scanString()
-        case ".": return scanPeriod()
-        case "[": return .leftBracket
-        case "]": return .rightBracket
-        case "{": return .leftBrace
-        case "}": return .rightBrace
-        case ",": return .comma
-        case "-" where Self.isDecimal(peek()): return scanNumber(next())
-        case ":" where isJSON: return .colon
-        case "#" where !isJSON, "/" where !isJSON: return scanComment(first)
-        case "<" where !isJSON: return scanHeredoc()
-        case "=" where !isJSON: return .assign
-        case "+" where !isJSON: return .add
-        case "-" where !isJSON: return .subtract
+        case "\0":
+            return .end
+        case "\"":
+            return scanString()
+        case ".":
+            return scanPeriod()
+        case "[":
+            return .leftBracket
+        case "]":
+            return .rightBracket
+        case "{":
+            return .leftBrace
+        case "}":
+            return .rightBrace
+        case ",":
+            return .comma
+        case "-" where Self.isDecimal(peek()):
+            return scanNumber(next())
+        case ":" where isJSON:
+            return .colon
+        case "#" where !isJSON, "/" where !isJSON:
+            return scanComment(first)
+        case "<" where !isJSON:
+            return scanHeredoc()
+        case "=" where !isJSON:
+            return .assign
+        case "+" where !isJSON:
+            return .add
+        case "-" where !isJSON:
+            return .subtract
         case let other:
             let shown = other.map { String(Character($0)) } ?? "\u{fffd}"
             note(isJSON && other != "-" ? "illegal char: \(shown)" : "illegal char")
@@ -30,9 +50,12 @@ extension HCLScanner {
 
     private mutating func scanWord() -> HCLToken.Kind {
         switch String(decoding: scanName(), as: UTF8.self) {
-        case "true", "false": return .bool
-        case "null" where isJSON: return .null
-        case _ where !isJSON: return .identifier
+        case "true", "false":
+            return .bool
+        case "null" where isJSON:
+            return .null
+        case _ where !isJSON:
+            return .identifier
         default:
             note("illegal char")
             return .illegal
@@ -46,7 +69,11 @@ extension HCLScanner {
         while Self.isLetter(character) || Self.isDigit(character) || character == 0x2d || character == 0x2e && !isJSON {
             character = next()
         }
-        if character != Self.end { unread() }
+
+        if character != Self.end {
+            unread()
+        }
+
         return text[start..<position.offset]
     }
 
@@ -56,13 +83,21 @@ extension HCLScanner {
             scanBlockComment()
             return .comment
         }
+
         if first == 0x2f, !character(is: "/") {
             note("expected '/' for comment")
             return .comment
         }
+
         var character = next()
-        while character != 0x0a && character != Self.end { character = next() }
-        if character != Self.end { unread() }
+        while character != 0x0a && character != Self.end {
+            character = next()
+        }
+
+        if character != Self.end {
+            unread()
+        }
+
         return .comment
     }
 
@@ -71,8 +106,11 @@ extension HCLScanner {
         while character != Self.end {
             let before = character
             character = next()
-            if before == 0x2a && character == 0x2f { return }
+            if before == 0x2a && character == 0x2f {
+                return
+            }
         }
+
         note("comment not terminated")
     }
 
@@ -87,26 +125,44 @@ extension HCLScanner {
             let start = position.offset
             _ = scanMantissa(first)
             let kind = scanRest(next())
-            if first == 0x30, kind == .number, position.offset != start { note("numbers cannot start with 0") }
+            if first == 0x30, kind == .number, position.offset != start {
+                note("numbers cannot start with 0")
+            }
+
             return kind
         }
+
         var character = next()
-        if character | 0x20 == 0x78 { return scanHexadecimal() }
+        if character | 0x20 == 0x78 {
+            return scanHexadecimal()
+        }
+
         var isIllegalOctal = false
         while Self.isDecimal(character) {
             character = next()
             // 0159 is illegal, but 0159.23 is not.
-            if character == 0x38 || character == 0x39 { isIllegalOctal = true }
+            if character == 0x38 || character == 0x39 {
+                isIllegalOctal = true
+            }
         }
+
         return scanRest(character, isIllegalOctal: isIllegalOctal)
     }
 
     private mutating func scanHexadecimal() -> HCLToken.Kind {
         var character = next()
         let isMissing = Self.digit(character) == 16
-        while Self.digit(character) < 16 { character = next() }
-        if isMissing { note("illegal hexadecimal number") }
-        if character != Self.end { unread() }
+        while Self.digit(character) < 16 {
+            character = next()
+        }
+
+        if isMissing {
+            note("illegal hexadecimal number")
+        }
+        if character != Self.end {
+            unread()
+        }
+
         return .number
     }
 
@@ -116,12 +172,21 @@ extension HCLScanner {
             scanExponent(character)
             return .float
         }
+
         if character == 0x2e {
-            if scanMantissa(peek()) | 0x20 == 0x65 { scanExponent(next()) }
+            if scanMantissa(peek()) | 0x20 == 0x65 {
+                scanExponent(next())
+            }
             return .float
         }
-        if isIllegalOctal { note("illegal octal number") }
-        if character != Self.end { unread() }
+
+        if isIllegalOctal {
+            note("illegal octal number")
+        }
+        if character != Self.end {
+            unread()
+        }
+
         return .number
     }
 
@@ -129,15 +194,24 @@ extension HCLScanner {
     mutating func scanMantissa(_ first: UInt32) -> UInt32 {
         var character = first
         guard Self.isDecimal(character) else { return character }
-        while Self.isDecimal(character) { character = next() }
-        if character != Self.end { unread() }
+
+        while Self.isDecimal(character) {
+            character = next()
+        }
+
+        if character != Self.end {
+            unread()
+        }
+
         return character
     }
 
     private mutating func scanExponent(_ first: UInt32) {
         guard first | 0x20 == 0x65 else { return }
         var character = next()
-        if character == 0x2d || character == 0x2b { character = next() }
+        if character == 0x2d || character == 0x2b {
+            character = next()
+        }
         _ = scanMantissa(character)
     }
 }

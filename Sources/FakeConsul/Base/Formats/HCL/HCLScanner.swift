@@ -22,34 +22,49 @@ struct HCLScanner {
 
     mutating func next() -> UInt32 {
         let scalar = text.decodeScalar(at: position.offset)
-        if !scalar.isEnd { previous = position }
+        if !scalar.isEnd {
+            previous = position
+        }
+
         position.column += 1
         position.offset += scalar.width
         lastWidth = scalar.width
-        if scalar.isEnd { return Self.end }
+
+        if scalar.isEnd {
+            return Self.end
+        }
+
         switch scalar.value {
         case 0x0a:
             position.line += 1
             lastLineLength = position.column
             position.column = 0
-        case 0xfffd where scalar.isInvalid: note("illegal UTF-8 encoding")
-        case 0 where !isJSON: note("unexpected null character (0x00)")
+        case 0xfffd where scalar.isInvalid:
+            note("illegal UTF-8 encoding")
+        case 0 where !isJSON:
+            note("unexpected null character (0x00)")
         case 0xe123 where !isJSON:
             note("unicode code point U+E123 reserved for internal use")
             return 0xfffd
-        default: break
+        default:
+            break
         }
+
         return scalar.value
     }
 
-    mutating func unread() { position = previous }
+    mutating func unread() {
+        position = previous
+    }
 
     func peek() -> UInt32 {
         let scalar = text.decodeScalar(at: position.offset)
         return scalar.isEnd ? Self.end : scalar.value
     }
 
-    func character(is ascii: Unicode.Scalar) -> Bool { peek() == ascii.value }
+    func character(is ascii: Unicode.Scalar) -> Bool {
+        peek() == ascii.value
+    }
 
     mutating func note(_ reason: String) {
         let place = lastPosition
@@ -58,40 +73,63 @@ struct HCLScanner {
 
     private var lastPosition: TextPosition {
         let offset = position.offset - lastWidth
-        if position.column > 0 { return TextPosition(line: position.line, column: position.column, offset: offset) }
-        if lastLineLength > 0 { return TextPosition(line: position.line - 1, column: lastLineLength, offset: offset) }
+        if position.column > 0 {
+            return TextPosition(line: position.line, column: position.column, offset: offset)
+        }
+        if lastLineLength > 0 {
+            return TextPosition(line: position.line - 1, column: lastLineLength, offset: offset)
+        }
+
         return TextPosition(line: 1, column: 1, offset: offset)
     }
 
     mutating func scan() -> HCLToken {
         var character = next()
-        while [0x20, 0x09, 0x0a, 0x0d].contains(character) { character = next() }
+        while [0x20, 0x09, 0x0a, 0x0d].contains(character) {
+            character = next()
+        }
+
         var token = HCLToken(kind: .illegal, isJSON: isJSON)
         let start = position.offset - lastWidth
         token.position = lastPosition
         token.kind = scanToken(character)
-        if start < position.offset { token.text = Array(text[start..<position.offset]) }
+
+        if start < position.offset {
+            token.text = Array(text[start..<position.offset])
+        }
+
         return token
     }
 
     static func isLetter(_ character: UInt32) -> Bool {
-        if character < 0x80 { return (0x61...0x7a).contains(character | 0x20) || character == 0x5f }
+        if character < 0x80 {
+            return (0x61...0x7a).contains(character | 0x20) || character == 0x5f
+        }
+
         switch Unicode.Scalar(character)?.properties.generalCategory {
-        case .uppercaseLetter, .lowercaseLetter, .titlecaseLetter, .modifierLetter, .otherLetter: return true
-        default: return false
+        case .uppercaseLetter, .lowercaseLetter, .titlecaseLetter, .modifierLetter, .otherLetter:
+            return true
+        default:
+            return false
         }
     }
 
     static func isDigit(_ character: UInt32) -> Bool {
-        if character < 0x80 { return isDecimal(character) }
+        if character < 0x80 {
+            return isDecimal(character)
+        }
         return Unicode.Scalar(character)?.properties.generalCategory == .decimalNumber
     }
 
-    static func isDecimal(_ character: UInt32) -> Bool { (0x30...0x39).contains(character) }
+    static func isDecimal(_ character: UInt32) -> Bool {
+        (0x30...0x39).contains(character)
+    }
 
     /// Returns the value of a hexadecimal digit, or 16 for other characters.
     static func digit(_ character: UInt32) -> UInt32 {
-        if isDecimal(character) { return character - 0x30 }
+        if isDecimal(character) {
+            return character - 0x30
+        }
         return (0x61...0x66).contains(character | 0x20) ? (character | 0x20) - 0x61 + 10 : 16
     }
 }
@@ -108,15 +146,24 @@ extension HCLScanner {
                 note("literal not terminated")
                 return .string
             }
-            if character == 0x22 && !isOpen { return .string }
+
+            if character == 0x22 && !isOpen {
+                return .string
+            }
+
             if braces == 0, character == 0x24, self.character(is: "{") {
                 braces += 1
                 _ = next()
             } else if braces > 0, character == 0x7b {
                 braces += 1
             }
-            if braces > 0, character == 0x7d { braces -= 1 }
-            if character == 0x5c { scanEscape() }
+
+            if braces > 0, character == 0x7d {
+                braces -= 1
+            }
+            if character == 0x5c {
+                scanEscape()
+            }
         }
     }
 
@@ -137,11 +184,18 @@ extension HCLScanner {
         var missing = count
         while missing > 0 && Self.digit(character) < base {
             character = next()
-            if character == Self.end && !isJSON { break }
+            if character == Self.end && !isJSON {
+                break
+            }
             missing -= 1
         }
-        if missing > 0 { note("illegal char escape") }
-        if isJSON || missing != count, character != Self.end { unread() }
+
+        if missing > 0 {
+            note("illegal char escape")
+        }
+        if isJSON || missing != count, character != Self.end {
+            unread()
+        }
     }
 
     mutating func scanHeredoc() -> HCLToken.Kind {
@@ -150,6 +204,7 @@ extension HCLScanner {
             return .heredoc
         }
         guard let anchor = scanAnchor() else { return .heredoc }
+
         let isIndented = anchor.first == UInt8(ascii: "-")
         let word = isIndented ? anchor.dropFirst() : anchor[...]
         var lineStart = position.offset
@@ -157,7 +212,9 @@ extension HCLScanner {
             let character = next()
             if character == 0x0a {
                 let line = text[lineStart..<position.offset - lastWidth]
-                if line.count >= anchor.count, Self.isAnchor(line, word) { return .heredoc }
+                if line.count >= anchor.count, Self.isAnchor(line, word) {
+                    return .heredoc
+                }
                 lineStart = position.offset
             } else if character == Self.end {
                 note("heredoc not terminated")
@@ -170,22 +227,34 @@ extension HCLScanner {
     private mutating func scanAnchor() -> [UInt8]? {
         let start = position.offset
         var character = next()
-        if character == 0x2d { character = next() }
-        while Self.isLetter(character) || Self.isDigit(character) { character = next() }
+        if character == 0x2d {
+            character = next()
+        }
+
+        while Self.isLetter(character) || Self.isDigit(character) {
+            character = next()
+        }
+
         if character == Self.end {
             note("heredoc not terminated")
             return nil
         }
-        if character == 0x0d, self.character(is: "\n") { character = next() }
+
+        if character == 0x0d, self.character(is: "\n") {
+            character = next()
+        }
+
         guard character == 0x0a else {
             note("invalid characters in heredoc anchor")
             return nil
         }
+
         let anchor = Array(text[start..<position.offset - lastWidth])
         guard !anchor.isEmpty, anchor != [UInt8(ascii: "-")] else {
             note("zero-length heredoc anchor")
             return nil
         }
+
         return anchor
     }
 

@@ -2,7 +2,9 @@
 
 /// Errors with the texts of hashicorp/hcl v1.0.0, as Consul reports them.
 extension FormatError {
-    init(at position: TextPosition, _ reason: String) { self.init("At \(position): \(reason)") }
+    init(at position: TextPosition, _ reason: String) {
+        self.init("At \(position): \(reason)")
+    }
 
     /// The text ended where more could have followed. In most cases, this just ends the document, without an error.
     static let endOfText = FormatError("EOF token found")
@@ -45,33 +47,42 @@ struct HCLToken: Sendable {
     /// Returns the text that a string, heredoc or identifier stands for.
     func value() throws(FormatError) -> String {
         switch kind {
-        case .string where text.isEmpty: return ""
+        case .string where text.isEmpty:
+            return ""
         case .string:
             guard let bytes = isJSON ? GoQuote.unquote(text) : Self.unquote(text) else {
                 throw FormatError("unquote \(spelling) err: invalid syntax")
             }
             return GoText.string(bytes)
-        case .heredoc: return GoText.string(Self.heredocBody(text))
-        default: return spelling
+        case .heredoc:
+            return GoText.string(Self.heredocBody(text))
+        default:
+            return spelling
         }
     }
 
     /// Returns the bytes of a quoted string. `${}` stays as written, including its quotes and escapes.
     private static func unquote(_ literal: [UInt8]) -> [UInt8]? {
-        guard literal.count >= 2, literal.first == UInt8(ascii: "\""), literal.last == UInt8(ascii: "\"") else {
+        guard literal.count >= 2,
+            literal.first == UInt8(ascii: "\""),
+            literal.last == UInt8(ascii: "\"")
+        else {
             return nil
         }
+
         let bytes = Array(literal[1..<literal.count - 1])
         var out: [UInt8] = []
         out.reserveCapacity(bytes.count)
         var offset = 0
+
         while offset < bytes.count {
             switch bytes[offset] {
             case UInt8(ascii: "$") where offset + 1 < bytes.count && bytes[offset + 1] == UInt8(ascii: "{"):
                 guard let end = endOfInterpolation(in: bytes, from: offset + 2) else { return nil }
                 out += bytes[offset..<end]
                 offset = end
-            case UInt8(ascii: "\n"), UInt8(ascii: "\""): return nil
+            case UInt8(ascii: "\n"), UInt8(ascii: "\""):
+                return nil
             case UInt8(ascii: "\\"):
                 let quote = UInt8(ascii: "\"")
                 guard let next = GoQuote.appendEscape(in: bytes, at: offset + 1, quote: quote, to: &out) else {
@@ -84,6 +95,7 @@ struct HCLToken: Sendable {
                 offset += scalar.width
             }
         }
+
         return out
     }
 
@@ -93,10 +105,16 @@ struct HCLToken: Sendable {
         while braces > 0 {
             let scalar = bytes.decodeScalar(at: offset)
             guard scalar.value != 0xfffd else { return nil }
+
             offset += scalar.width
-            if scalar.value == 0x7b { braces += 1 }
-            if scalar.value == 0x7d { braces -= 1 }
+            if scalar.value == 0x7b {
+                braces += 1
+            }
+            if scalar.value == 0x7d {
+                braces -= 1
+            }
         }
+
         return offset
     }
 
@@ -104,8 +122,10 @@ struct HCLToken: Sendable {
     private static func heredocBody(_ text: [UInt8]) -> [UInt8] {
         let newline = UInt8(ascii: "\n")
         guard let first = text.firstIndex(of: newline), text.count > 2 else { return [] }
+
         let plain = slice(text, from: first + 1, to: text.count - first + 1)
         guard text[2] == UInt8(ascii: "-") else { return plain }
+
         let body = slice(text, from: first + 1, to: text.count - first + 2)
         let lines = body.split(separator: newline, omittingEmptySubsequences: false)
         let indent = lines.last ?? []
@@ -113,6 +133,7 @@ struct HCLToken: Sendable {
             let end = plain.lastIndex { $0 != UInt8(ascii: " ") && $0 != UInt8(ascii: "\t") } ?? -1
             return Array(plain[...end])
         }
+
         return Array((lines.dropLast().map { $0.dropFirst(indent.count) } + [[]]).joined(separator: [newline]))
     }
 

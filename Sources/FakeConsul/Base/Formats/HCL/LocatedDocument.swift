@@ -33,15 +33,18 @@ package struct LocatedDocument: Sendable {
     /// is that of the value's key.
     ///
     /// - Parameter lines: the lines of the outer file.
-    package func embeddedYAML(_ text: String, at path: String, lines: [ArraySlice<UInt8>]) throws(Failure)
-        -> LocatedDocument
-    {
+    package func embeddedYAML(
+        _ text: String,
+        at path: String,
+        lines: [ArraySlice<UInt8>]
+    ) throws(Failure) -> LocatedDocument {
         let key = locate(SettingError("", field: path))
         let indentation = Self.indentation(ofBlock: text, in: lines.dropFirst(key.line))
         let outerPosition = { (line: Int, column: Int) -> TextPosition in
             guard let indentation else { return TextPosition(line: key.line, column: key.column) }
             return TextPosition(line: key.line + line, column: indentation + column)
         }
+
         do throws(Failure) {
             let inner = try LocatedDocument(parsingYAML: Array(text.utf8))
             let places = inner.places.mapValues { outerPosition($0.line, $0.column) }
@@ -53,7 +56,10 @@ package struct LocatedDocument: Sendable {
     }
 
     /// Returns the indentation with which the lines contain the text's first non-empty line, or nil if they don't.
-    private static func indentation(ofBlock text: String, in lines: ArraySlice<ArraySlice<UInt8>>) -> Int? {
+    private static func indentation(
+        ofBlock text: String,
+        in lines: ArraySlice<ArraySlice<UInt8>>
+    ) -> Int? {
         let inner = Array(text.utf8.drop { $0 == .newline }.prefix { $0 != .newline })
         guard let outer = lines.first(where: { !$0.isEmpty }) else { return nil }
         let indentation = outer.prefix { $0 == .space }.count
@@ -66,10 +72,14 @@ package struct LocatedDocument: Sendable {
         while places[String(path)] == nil, let end = path.lastIndex(where: { $0 == "." || $0 == "[" }) {
             path = path[..<end]
         }
+
         let place = places[String(path)] ?? TextPosition(line: 1, column: 1)
         let name = error.field.split(separator: ".").last.map { String($0.prefix { $0 != "[" }) } ?? ""
         return Failure(
-            line: place.line, column: place.column, reason: name.isEmpty ? error.reason : "\(name): \(error.reason)")
+            line: place.line,
+            column: place.column,
+            reason: name.isEmpty ? error.reason : "\(name): \(error.reason)"
+        )
     }
 }
 
@@ -98,13 +108,21 @@ private struct Parser {
     }
 
     private mutating func next() throws(LocatedDocument.Failure) {
-        repeat { token = scanner.scan() } while token.kind == .comment
-        if let error = scanner.error { throw failure(error.message.split(separator: ": ").last.map(String.init) ?? "") }
+        repeat {
+            token = scanner.scan()
+        } while token.kind == .comment
+        if let error = scanner.error {
+            throw failure(error.message.split(separator: ": ").last.map(String.init) ?? "")
+        }
     }
 
     private func failure(_ reason: String, at place: TextPosition? = nil) -> LocatedDocument.Failure {
         let place = place ?? token.position
-        return LocatedDocument.Failure(line: max(1, place.line), column: max(1, place.column), reason: reason)
+        return LocatedDocument.Failure(
+            line: max(1, place.line),
+            column: max(1, place.column),
+            reason: reason
+        )
     }
 
     private var found: String {
@@ -112,19 +130,34 @@ private struct Parser {
     }
 
     private mutating func value(at path: String) throws(LocatedDocument.Failure) -> JSONValue {
-        if places[path] == nil { places[path] = token.position }
+        if places[path] == nil {
+            places[path] = token.position
+        }
+
         let value: JSONValue
         switch token.kind {
-        case .leftBrace: return try object(at: path)
-        case .leftBracket: return try elements(at: path)
-        case .bool: value = .bool(token.spelling == "true")
-        case .null: value = .null
-        case .number, .float: value = .number(token.spelling)
+        case .leftBrace:
+            return try object(at: path)
+        case .leftBracket:
+            return try elements(at: path)
+        case .bool:
+            value = .bool(token.spelling == "true")
+        case .null:
+            value = .null
+        case .number, .float:
+            value = .number(token.spelling)
         case .string, .heredoc:
-            do throws(FormatError) { value = .string(try token.value()) } catch { throw failure("not a valid text") }
-        case .identifier: throw failure("a text needs quotes: \"\(found)\"")
-        default: throw failure("expected a value, not \(found)")
+            do throws(FormatError) {
+                value = .string(try token.value())
+            } catch {
+                throw failure("not a valid text")
+            }
+        case .identifier:
+            throw failure("a text needs quotes: \"\(found)\"")
+        default:
+            throw failure("expected a value, not \(found)")
         }
+
         try next()
         return value
     }
@@ -135,8 +168,12 @@ private struct Parser {
         let start = token.position
         try next()
         var elements: [JSONValue] = []
+
         while token.kind != .rightBracket {
-            if token.kind == .end { throw failure("the ] for this [ is missing", at: start) }
+            if token.kind == .end {
+                throw failure("the ] for this [ is missing", at: start)
+            }
+
             elements.append(try value(at: "\(path)[\(elements.count)]"))
             if token.kind == .comma {
                 try next()
@@ -144,13 +181,16 @@ private struct Parser {
                 throw failure("expected a comma or ], not \(found)")
             }
         }
+
         try next()
         return .array(elements)
     }
 
     private mutating func enter() throws(LocatedDocument.Failure) {
         depth += 1
-        if depth > Self.maxNesting { throw failure("nested too deeply") }
+        if depth > Self.maxNesting {
+            throw failure("nested too deeply")
+        }
     }
 
     private mutating func object(at path: String) throws(LocatedDocument.Failure) -> JSONValue {
@@ -159,26 +199,38 @@ private struct Parser {
         return try members(until: .rightBrace, at: path, since: start)
     }
 
-    private mutating func members(until end: HCLToken.Kind, at path: String, since start: TextPosition? = nil)
-        throws(LocatedDocument.Failure) -> JSONValue
-    {
+    private mutating func members(
+        until end: HCLToken.Kind,
+        at path: String,
+        since start: TextPosition? = nil
+    ) throws(LocatedDocument.Failure) -> JSONValue {
         try enter()
         defer { depth -= 1 }
         var members: [(name: String, value: JSONValue)] = []
         var lists: [String: [JSONValue]] = [:]
+
         while token.kind != end {
-            if token.kind == .end { throw failure("the } for this { is missing", at: start) }
+            if token.kind == .end {
+                throw failure("the } for this { is missing", at: start)
+            }
+
             let start = token.position
             let name = try key()
             let place = path.isEmpty ? name : path + "." + name
             let isBlock = token.kind != .assign && token.kind != .colon
+
             if isBlock, self.lists.contains(name) {
                 let count = lists[name]?.count ?? 0
                 places["\(place)[\(count)]"] = start
                 lists[name, default: []].append(try block(at: "\(place)[\(count)]"))
-                if count == 0 { members.append((name, .null)) }
+                if count == 0 {
+                    members.append((name, .null))
+                }
             } else {
-                if members.contains(where: { $0.name == name }) { throw failure("\(name) is given twice", at: start) }
+                if members.contains(where: { $0.name == name }) {
+                    throw failure("\(name) is given twice", at: start)
+                }
+
                 places[place] = start
                 if isBlock {
                     members.append((name, try block(at: place)))
@@ -187,16 +239,31 @@ private struct Parser {
                     members.append((name, try value(at: place)))
                 }
             }
-            if token.kind == .comma { try next() }
+
+            if token.kind == .comma {
+                try next()
+            }
         }
-        if end != .end { try next() }
+
+        if end != .end {
+            try next()
+        }
+
         return .object(members.map { name, value in (name, lists[name].map(JSONValue.array) ?? value) })
     }
 
     private mutating func key() throws(LocatedDocument.Failure) -> String {
-        guard token.kind == .identifier || token.kind == .string else { throw failure("expected a name, not \(found)") }
+        guard token.kind == .identifier || token.kind == .string else {
+            throw failure("expected a name, not \(found)")
+        }
+
         let name: String
-        do throws(FormatError) { name = try token.value() } catch { throw failure("not a valid name") }
+        do throws(FormatError) {
+            name = try token.value()
+        } catch {
+            throw failure("not a valid name")
+        }
+
         try next()
         return name
     }
@@ -207,11 +274,14 @@ private struct Parser {
             places[path + ".name"] = token.position
             label = [("name", .string(try key()))]
         }
+
         guard token.kind == .leftBrace else { throw failure("expected = or {, not \(found)") }
         guard case .object(let members) = try object(at: path) else { return .null }
+
         if !label.isEmpty, members.contains(where: { $0.name == "name" }) {
             throw failure("name is given twice", at: places[path + ".name"])
         }
+
         return .object(label + members)
     }
 }

@@ -19,10 +19,14 @@ struct HILTemplate: Sendable {
             self.value = value
         }
 
-        init(_ value: HILValue) { self.init(value.type) { _ in value } }
+        init(_ value: HILValue) {
+            self.init(value.type) { _ in value }
+        }
 
         func converted(to type: HILType) -> Part {
-            if type == self.type { return self }
+            if type == self.type {
+                return self
+            }
             return Part(type) { scope throws(FormatError) in try value(scope).converted(to: type) }
         }
     }
@@ -42,15 +46,24 @@ struct HILScope {
     func evaluate(_ template: HILTemplate) throws(FormatError) -> String {
         for name in template.names {
             guard let count = name.argumentCount else {
-                if variables[name.text] != nil { continue }
+                if variables[name.text] != nil {
+                    continue
+                }
                 throw FormatError("\(name.position): unknown variable accessed: \(name.text)")
             }
+
             if functions[name.text] == nil {
                 throw FormatError("\(name.position): unknown function called: \(name.text)")
             }
-            if count != 1 { throw FormatError("\(name.position): \(name.text): expected 1 arguments, got \(count)") }
+            if count != 1 {
+                throw FormatError("\(name.position): \(name.text): expected 1 arguments, got \(count)")
+            }
         }
-        if let mismatch = template.mismatch { throw mismatch }
+
+        if let mismatch = template.mismatch {
+            throw mismatch
+        }
+
         return try template.root.converted(to: .string).value(self).text
     }
 }
@@ -71,7 +84,9 @@ struct HILParser {
     private var names: [HILTemplate.Name] = []
     private var mismatch: FormatError?
 
-    private init(_ text: String) { tokens = HILScanner.scan(text) }
+    private init(_ text: String) {
+        tokens = HILScanner.scan(text)
+    }
 
     static func parse(_ text: String) throws(FormatError) -> HILTemplate {
         var parser = HILParser(text)
@@ -83,7 +98,9 @@ struct HILParser {
 
     private mutating func read() -> HILToken {
         let token = peeked
-        if token.kind != .endOfText { next += 1 }
+        if token.kind != .endOfText {
+            next += 1
+        }
         return token
     }
 
@@ -96,7 +113,9 @@ struct HILParser {
 
     private mutating func require(_ mark: String) throws(FormatError) {
         let token = peeked
-        if !take(mark) { throw Self.expected("\"\(mark)\"", token) }
+        if !take(mark) {
+            throw Self.expected("\"\(mark)\"", token)
+        }
     }
 
     private static func expected(_ wanted: String, _ found: HILToken) -> FormatError {
@@ -112,7 +131,10 @@ struct HILParser {
 
     /// Reads text and expressions up to the end, or up to the closing quote.
     private mutating func sequence(isQuoted: Bool) throws(FormatError) -> Part {
-        if isQuoted { _ = read() }
+        if isQuoted {
+            _ = read()
+        }
+
         var parts: [Part] = []
         while true {
             let token = read()
@@ -120,7 +142,9 @@ struct HILParser {
             case .closeQuote where isQuoted, .endOfText where !isQuoted:
                 return Part(.string) { [parts] scope throws(FormatError) in
                     var text = ""
-                    for part in parts { text += try part.value(scope).text }
+                    for part in parts {
+                        text += try part.value(scope).text
+                    }
                     return .string(text)
                 }
             case .string where isQuoted, .literal where !isQuoted:
@@ -129,7 +153,8 @@ struct HILParser {
                 parts.append(try expression().converted(to: .string))
                 let end = read()
                 guard end.kind == .end else { throw Self.expected("\"}\"", end) }
-            default: throw Self.expected("\"${\"", token)
+            default:
+                throw Self.expected("\"${\"", token)
             }
         }
     }
@@ -151,12 +176,15 @@ struct HILParser {
                     let fault = following == nil ? "unfinished" : "invalid"
                     throw .parse("\(fault) backslash escape sequence", at: position)
                 }
+
                 byte = escape
                 index += 1
             }
+
             bytes.append(byte)
             index += 1
         }
+
         return String(decoding: bytes, as: UTF8.self)
     }
 
@@ -170,6 +198,7 @@ struct HILParser {
         let start = peeked.position
         let condition = try operations(level: 0)
         guard take("?") else { return condition }
+
         let then = try expression()
         let colon = read()
         guard colon.isMark(":") else { throw Self.expected(":", colon) }
@@ -179,9 +208,11 @@ struct HILParser {
     /// Reads operators of one precedence level, from left to right.
     private mutating func operations(level: Int) throws(FormatError) -> Part {
         guard level < HILOperator.levels.count else { return try term() }
+
         let start = peeked.position
         var left = try operations(level: level + 1)
-        while peeked.kind == .mark, let symbol = HILOperator(rawValue: peeked.text),
+        while peeked.kind == .mark,
+            let symbol = HILOperator(rawValue: peeked.text),
             HILOperator.levels[level].contains(symbol)
         {
             operators += 1
@@ -189,6 +220,7 @@ struct HILParser {
             _ = read()
             left = operation(symbol, left, try operations(level: level + 1), at: start)
         }
+
         return left
     }
 
@@ -203,25 +235,35 @@ struct HILParser {
             try enter()
             defer { depth -= 1 }
             return try sequence(isQuoted: true)
-        case .integer, .float: return Part(try number(read()))
-        case .bool: return Part(.bool(read().text == "true"))
+        case .integer, .float:
+            return Part(try number(read()))
+        case .bool:
+            return Part(.bool(read().text == "true"))
         case .mark where take("-") || take("!"):
             try enter()
             defer { depth -= 1 }
             let (symbol, left) = token.text == "-" ? (HILOperator.subtract, HILValue.int(0)) : (.equal, .bool(false))
             return operation(symbol, Part(left), try term(), at: token.position)
-        case .identifier: return try named()
-        default: throw Self.expected("expression", token)
+        case .identifier:
+            return try named()
+        default:
+            throw Self.expected("expression", token)
         }
     }
 
     private func number(_ token: HILToken) throws(FormatError) -> HILValue {
         if token.kind == .float {
-            do { return .float(try GoNumber.float(token.text)) } catch {
+            do {
+                return .float(try GoNumber.float(token.text))
+            } catch {
                 throw .parse("invalid float: \(error.message)", at: token.position)
             }
         }
-        if let value = Int64(token.text) { return .int(value) }
+
+        if let value = Int64(token.text) {
+            return .int(value)
+        }
+
         let failure = FormatError.range("Atoi", token.text)
         throw .parse("invalid integer: \(failure.message)", at: token.position)
     }
@@ -235,9 +277,11 @@ struct HILParser {
                 arguments.append(try expression())
                 guard take(",") else { break }
             }
+
             try require(")")
             return call(name, arguments)
         }
+
         names.append(.init(text: name.text, position: name.position))
         let bracket = peeked.position
         if take("[") {
@@ -245,6 +289,7 @@ struct HILParser {
             try require("]")
             note("invalid index operation into non-indexable type: TypeString", at: bracket)
         }
+
         return Part(.string) { .string($0.variables[name.text] ?? "") }
     }
 
@@ -259,22 +304,37 @@ struct HILParser {
     private mutating func call(_ name: HILToken, _ arguments: [Part]) -> Part {
         names.append(.init(text: name.text, position: name.position, argumentCount: arguments.count))
         guard let argument = arguments.first else { return Part(.string("")) }
+
         if !argument.type.converts(to: .int) {
-            note("\(name.text): argument 1 should be type int, got \(argument.type.printable)", at: name.position)
+            note(
+                "\(name.text): argument 1 should be type int, got \(argument.type.printable)",
+                at: name.position
+            )
         }
+
         return Part(.string) { scope throws(FormatError) in
-            guard case .int(let number) = try argument.converted(to: .int).value(scope) else { return .string("") }
+            guard case .int(let number) = try argument.converted(to: .int).value(scope) else {
+                return .string("")
+            }
             return .string(scope.functions[name.text]?(number) ?? "")
         }
     }
 
-    private mutating func operation(_ symbol: HILOperator, _ left: Part, _ right: Part, at position: TextPosition)
-        -> Part
-    {
+    private mutating func operation(
+        _ symbol: HILOperator,
+        _ left: Part,
+        _ right: Part,
+        at position: TextPosition
+    ) -> Part {
         let types = [left.type, right.type]
         var common = types.contains(.float) ? HILType.float : .int
-        if symbol.isLogical { common = .bool }
-        if symbol.isEquality { common = left.type }
+        if symbol.isLogical {
+            common = .bool
+        }
+        if symbol.isEquality {
+            common = left.type
+        }
+
         for (number, type) in types.enumerated() where !type.converts(to: common) {
             let words =
                 symbol.isLogical
@@ -282,24 +342,34 @@ struct HILParser {
                 : "operand \(number + 1) should be \(common.rawValue), got \(type.rawValue)"
             note(words, at: position)
         }
-        if common == .float, symbol == .modulo { note("modulo cannot be used with floats", at: position) }
+
+        if common == .float, symbol == .modulo {
+            note("modulo cannot be used with floats", at: position)
+        }
+
         return Part(symbol.isComparison ? .bool : common) { [common] scope throws(FormatError) in
             let first = try left.converted(to: common).value(scope)
             return try first.combined(symbol, try right.converted(to: common).value(scope))
         }
     }
 
-    private mutating func choice(_ condition: Part, _ then: Part, _ otherwise: Part, at position: TextPosition) -> Part
-    {
+    private mutating func choice(
+        _ condition: Part,
+        _ then: Part,
+        _ otherwise: Part,
+        at position: TextPosition
+    ) -> Part {
         if !condition.type.converts(to: .bool) {
             note("condition must be type bool, not \(condition.type.printable)", at: position)
         }
+
         // If one branch is a string, the other one determines the type.
         let type = then.type == .string ? otherwise.type : then.type
         if !then.type.converts(to: type) || !otherwise.type.converts(to: type) {
             let types = "\(then.type.printable) and \(otherwise.type.printable)"
             note("true and false expression types must match; have \(types)", at: position)
         }
+
         return Part(type) { scope throws(FormatError) in
             let flag = try condition.converted(to: .bool).value(scope)
             // HIL evaluates both branches, and reports their errors.

@@ -10,7 +10,9 @@ struct HILScanner {
     private var nesting = 0
     private var tokens: [HILToken] = []
 
-    private init(_ text: String) { self.text = Array(text.utf8) }
+    private init(_ text: String) {
+        self.text = Array(text.utf8)
+    }
 
     /// Returns all tokens of the text. The last one is the end.
     static func scan(_ text: String) -> [HILToken] {
@@ -19,7 +21,11 @@ struct HILScanner {
         return scanner.tokens
     }
 
-    private mutating func scan() { while scanText() { guard scanExpression() else { return } } }
+    private mutating func scan() {
+        while scanText() {
+            guard scanExpression() else { return }
+        }
+    }
 
     /// Reads text up to its end.
     ///
@@ -35,32 +41,46 @@ struct HILScanner {
                 add(.endOfText, from: offset, at: position)
                 return false
             }
-            let (byte, next) = (text[offset], offset + 1 < text.count ? text[offset + 1] : nil)
+
+            let byte = text[offset]
+            let next = offset + 1 < text.count ? text[offset + 1] : nil
             if byte == UInt8(ascii: "$"), let next {
                 if next == UInt8(ascii: "{") {
                     end(text: start, isQuoted, by: .begin, length: 2)
                     nesting += 1
                     return true
                 }
+
                 if next == UInt8(ascii: "$") {
                     advance(by: 2)
                     continue
                 }
             }
+
             if isQuoted, byte == UInt8(ascii: "\"") {
                 end(text: start, isQuoted, by: .closeQuote, length: 1)
                 return true
             }
+
             let isEscape =
                 isQuoted && byte == UInt8(ascii: "\\") && (next == UInt8(ascii: "\"") || next == UInt8(ascii: "\\"))
-            if isEscape { advance(by: 2) } else { advanceCharacter() }
+            if isEscape {
+                advance(by: 2)
+            } else {
+                advanceCharacter()
+            }
         }
     }
 
     private mutating func end(
-        text start: (offset: Int, position: TextPosition), _ isQuoted: Bool, by kind: HILToken.Kind, length: Int
+        text start: (offset: Int, position: TextPosition),
+        _ isQuoted: Bool,
+        by kind: HILToken.Kind,
+        length: Int
     ) {
-        if offset > start.offset { add(isQuoted ? .string : .literal, from: start.offset, at: start.position) }
+        if offset > start.offset {
+            add(isQuoted ? .string : .literal, from: start.offset, at: start.position)
+        }
         take(kind, length)
     }
 
@@ -74,42 +94,53 @@ struct HILScanner {
                 add(.endOfText, from: offset, at: position)
                 return false
             }
+
             switch scanToken() {
             case .end:
                 nesting = max(0, nesting - 1)
                 return true
-            case .openQuote: return true
+            case .openQuote:
+                return true
             case .invalid:
                 add(.endOfText, from: offset, at: position)
                 return false
-            default: break
+            default:
+                break
             }
         }
     }
 
     private mutating func skipSpaces() {
-        while offset < text.count, [0x20, 0x09, 0x0d, 0x0a].contains(text[offset]) { advanceCharacter() }
+        while offset < text.count, [0x20, 0x09, 0x0d, 0x0a].contains(text[offset]) {
+            advanceCharacter()
+        }
     }
 
     private mutating func scanToken() -> HILToken.Kind {
         let byte = text[offset]
         let pair = offset + 1 < text.count ? String(decoding: text[offset...offset + 1], as: UTF8.self) : ""
         switch byte {
-        case UInt8(ascii: "}"): return take(.end, 1)
-        case UInt8(ascii: "\""): return take(.openQuote, 1)
+        case UInt8(ascii: "}"):
+            return take(.end, 1)
+        case UInt8(ascii: "\""):
+            return take(.openQuote, 1)
         case UInt8(ascii: "="), UInt8(ascii: "&"), UInt8(ascii: "|"):
             return ["==", "&&", "||"].contains(pair) ? take(.mark, 2) : take(.invalid, 1)
         case UInt8(ascii: "!"), UInt8(ascii: "<"), UInt8(ascii: ">"):
             return take(.mark, ["!=", "<=", ">="].contains(pair) ? 2 : 1)
-        case _ where Self.marks.contains(byte): return take(.mark, 1)
-        case 0x30...0x39: return scanNumber()
-        default: return scanIdentifier()
+        case _ where Self.marks.contains(byte):
+            return take(.mark, 1)
+        case 0x30...0x39:
+            return scanNumber()
+        default:
+            return scanIdentifier()
         }
     }
 
     private static let marks = Set("()[],.+-*/%?:".utf8)
 
-    @discardableResult private mutating func take(_ kind: HILToken.Kind, _ length: Int) -> HILToken.Kind {
+    @discardableResult
+    private mutating func take(_ kind: HILToken.Kind, _ length: Int) -> HILToken.Kind {
         let start = offset
         offset += length
         add(kind, from: start, at: position)
@@ -125,6 +156,7 @@ struct HILScanner {
         guard rest.first == UInt8(ascii: "."), !fraction.isEmpty || rest.count == 1 else {
             return take(.integer, whole.count)
         }
+
         return take(.float, whole.count + 1 + fraction.count)
     }
 
@@ -137,20 +169,28 @@ struct HILScanner {
             position.column += 1
             return .invalid
         }
-        let (start, at) = (offset, position)
+
+        let start = offset
+        let at = position
         while offset < text.count {
             let scalar = text.decodeScalar(at: offset)
             let isStar = text[offset] == UInt8(ascii: "*")
             guard isStar || Self.belongsToName(scalar.value) else { break }
-            if isStar, text[offset - 1] != UInt8(ascii: ".") { break }
+
+            if isStar, text[offset - 1] != UInt8(ascii: ".") {
+                break
+            }
+
             if offset > start, text[offset - 1] == UInt8(ascii: "*"), text[offset] != UInt8(ascii: ".") {
                 // A star must stand between points.
                 offset -= text[offset - 2] == UInt8(ascii: ".") ? 2 : 1
                 break
             }
+
             offset += max(1, scalar.width)
             position.column += 1
         }
+
         let name = String(decoding: text[start..<offset], as: UTF8.self)
         let kind = name == "true" || name == "false" ? HILToken.Kind.bool : .identifier
         add(kind, from: start, at: at)
@@ -158,10 +198,15 @@ struct HILScanner {
     }
 
     private static func belongsToName(_ scalar: UInt32) -> Bool {
-        if scalar == 0x2d || scalar == 0x2e || HCLScanner.isLetter(scalar) { return true }
+        if scalar == 0x2d || scalar == 0x2e || HCLScanner.isLetter(scalar) {
+            return true
+        }
+
         switch Unicode.Scalar(scalar)?.properties.generalCategory {
-        case .decimalNumber, .letterNumber, .otherNumber, .nonspacingMark, .spacingMark, .enclosingMark: return true
-        default: return false
+        case .decimalNumber, .letterNumber, .otherNumber, .nonspacingMark, .spacingMark, .enclosingMark:
+            return true
+        default:
+            return false
         }
     }
 
@@ -206,7 +251,9 @@ struct HILToken: Sendable {
     let text: String
     let position: TextPosition
 
-    func isMark(_ mark: String) -> Bool { kind == .mark && text == mark }
+    func isMark(_ mark: String) -> Bool {
+        kind == .mark && text == mark
+    }
 
     var description: String {
         switch kind {

@@ -33,7 +33,11 @@ enum HILOperator: String, Sendable {
 
     /// The operators by precedence, lowest first.
     static let levels: [[HILOperator]] = [
-        [.or], [.and], [.equal, .notEqual], [.greater, .greaterOrEqual, .less, .lessOrEqual], [.add, .subtract],
+        [.or],
+        [.and],
+        [.equal, .notEqual],
+        [.greater, .greaterOrEqual, .less, .lessOrEqual],
+        [.add, .subtract],
         [.multiply, .divide, .modulo],
     ]
 
@@ -58,16 +62,28 @@ enum HILValue: Equatable, Sendable {
         }
     }
 
-    var text: String { if case .string(let text) = self { text } else { "" } }
+    var text: String {
+        if case .string(let text) = self {
+            text
+        } else {
+            ""
+        }
+    }
 
     func converted(to type: HILType) throws(FormatError) -> HILValue {
         switch (self, type) {
-        case (.bool(let flag), .string): return .string(flag ? "true" : "false")
-        case (.float(let number), .int): return .int(GoFloat.truncated(number))
-        case (.float(let number), .string): return .string(GoFloat.format(number))
-        case (.int(let number), .float): return .float(Double(number))
-        case (.int(let number), .string): return .string(String(number))
-        case (.string, .string): return self
+        case (.bool(let flag), .string):
+            return .string(flag ? "true" : "false")
+        case (.float(let number), .int):
+            return .int(GoFloat.truncated(number))
+        case (.float(let number), .string):
+            return .string(GoFloat.format(number))
+        case (.int(let number), .float):
+            return .float(Double(number))
+        case (.int(let number), .string):
+            return .string(String(number))
+        case (.string, .string):
+            return self
         case (.string(let text), _):
             do {
                 switch type {
@@ -78,7 +94,8 @@ enum HILValue: Equatable, Sendable {
             } catch {
                 throw FormatError("__builtin_StringTo\(type.rawValue.dropFirst(4)): \((error as FormatError).message)")
             }
-        default: return self
+        default:
+            return self
         }
     }
 
@@ -90,12 +107,14 @@ enum HILValue: Equatable, Sendable {
             case .and: return .bool(a && b)
             default: return .bool((a == b) == (symbol == .equal))
             }
-        case (.string(let a), .string(let b)): return .bool(a.hasSameBytes(as: b) == (symbol == .equal))
+        case (.string(let a), .string(let b)):
+            return .bool(a.hasSameBytes(as: b) == (symbol == .equal))
         case (.int(let a), .int(let b)):
             return symbol.isComparison ? .bool(symbol.compare(a, b)) : .int(try symbol.apply(a, b))
         case (.float(let a), .float(let b)):
             return symbol.isComparison ? .bool(symbol.compare(a, b)) : .float(symbol.apply(a, b))
-        default: return self
+        default:
+            return self
         }
     }
 }
@@ -115,11 +134,16 @@ extension HILOperator {
     /// Integers wrap around when they overflow, as in Go.
     fileprivate func apply(_ a: Int64, _ b: Int64) throws(FormatError) -> Int64 {
         switch self {
-        case .add: return a &+ b
-        case .subtract: return a &- b
-        case .multiply: return a &* b
+        case .add:
+            return a &+ b
+        case .subtract:
+            return a &- b
+        case .multiply:
+            return a &* b
         default:
-            if b == 0 { throw FormatError("__builtin_IntMath: divide by zero") }
+            if b == 0 {
+                throw FormatError("__builtin_IntMath: divide by zero")
+            }
             let outcome =
                 self == .divide ? a.dividedReportingOverflow(by: b) : a.remainderReportingOverflow(dividingBy: b)
             return outcome.partialValue

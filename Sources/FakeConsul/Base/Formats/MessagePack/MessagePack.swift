@@ -8,7 +8,9 @@ package enum MessagePack: Sendable {
     }
 
     /// An entry of a map whose Go keys are structs.
-    package struct KeyedEntry: Equatable, Sendable { let key, value: MessagePack }
+    package struct KeyedEntry: Equatable, Sendable {
+        let key, value: MessagePack
+    }
 
     case null
     case bool(Bool)
@@ -22,7 +24,9 @@ package enum MessagePack: Sendable {
     /// A map whose keys are not texts.
     case keyed([KeyedEntry])
 
-    static func text(_ text: String) -> MessagePack { .bytes(Array(text.utf8)) }
+    static func text(_ text: String) -> MessagePack {
+        .bytes(Array(text.utf8))
+    }
 
     /// Returns a map with the members in this order. Go's codec reads them in any order.
     static func record(_ members: KeyValuePairs<String, MessagePack>) -> MessagePack {
@@ -58,17 +62,26 @@ extension MessagePack: Equatable {
     /// can't be a text become base64.
     package var json: JSONValue {
         switch self {
-        case .null: return .null
-        case .bool(let flag): return .bool(flag)
-        case .int(let number): return .number(String(number))
-        case .uint(let number): return .number(String(number))
-        case .double(let number): return number.isFinite ? .number(GoFloat.json(number)) : .null
+        case .null:
+            return .null
+        case .bool(let flag):
+            return .bool(flag)
+        case .int(let number):
+            return .number(String(number))
+        case .uint(let number):
+            return .number(String(number))
+        case .double(let number):
+            return number.isFinite ? .number(GoFloat.json(number)) : .null
         case .bytes(let bytes):
-            if let time = try? GoTime.rfc3339(bytes) { return .string(time) }
+            if let time = try? GoTime.rfc3339(bytes) {
+                return .string(time)
+            }
             let text = String(decoding: bytes, as: UTF8.self)
             return .string(text.utf8.elementsEqual(bytes) ? text : Base64.standard.encode(bytes))
-        case .array(let elements): return .array(elements.map(\.json))
-        case .map(let members): return .object(members.map { ($0.name, $0.value.json) })
+        case .array(let elements):
+            return .array(elements.map(\.json))
+        case .map(let members):
+            return .object(members.map { ($0.name, $0.value.json) })
         case .keyed(let members):
             // The keys are numbers, or structs with a name.
             return .object(members.map { ($0.key.json.text + $0.key.json.text("Name"), $0.value.json) })
@@ -85,7 +98,9 @@ package struct MessagePackReader {
     /// The maximum nesting: enough for the deepest JSON document that is kept, within the records of a snapshot.
     static let maxDepth = JSONParser.keptDepth + 16
 
-    package init(_ input: [UInt8]) { self.input = input }
+    package init(_ input: [UInt8]) {
+        self.input = input
+    }
 
     package var isAtEnd: Bool { position == input.count }
 
@@ -99,7 +114,9 @@ package struct MessagePackReader {
         return input[position]
     }
 
-    package mutating func value() throws(FormatError) -> MessagePack { try value(depth: 0) }
+    package mutating func value() throws(FormatError) -> MessagePack {
+        try value(depth: 0)
+    }
 
     private mutating func value(depth: Int) throws(FormatError) -> MessagePack {
         let tag = try byte()
@@ -135,7 +152,9 @@ package struct MessagePackReader {
     private mutating func array(_ count: Int, _ depth: Int) throws(FormatError) -> MessagePack {
         try check(count, of: 1, depth)
         var elements: [MessagePack] = []
-        for _ in 0..<count { elements.append(try value(depth: depth + 1)) }
+        for _ in 0..<count {
+            elements.append(try value(depth: depth + 1))
+        }
         return .array(elements)
     }
 
@@ -147,12 +166,21 @@ package struct MessagePackReader {
             let key = try value(depth: depth + 1)
             let value = try value(depth: depth + 1)
             if case .bytes(let name) = key {
-                members.append(MessagePack.MapEntry(name: String(decoding: name, as: UTF8.self), value: value))
+                members.append(
+                    MessagePack.MapEntry(
+                        name: String(decoding: name, as: UTF8.self),
+                        value: value
+                    )
+                )
             } else {
                 keyed.append(MessagePack.KeyedEntry(key: key, value: value))
             }
         }
-        if keyed.isEmpty { return .map(members) }
+
+        if keyed.isEmpty {
+            return .map(members)
+        }
+
         guard members.isEmpty else { throw broken("a map with texts and other values as keys") }
         return .keyed(keyed)
     }
@@ -172,8 +200,12 @@ package struct MessagePackReader {
     private mutating func number<Number: FixedWidthInteger>(_: Number.Type) throws(FormatError) -> Number {
         let size = Number.bitWidth / 8
         guard size <= input.count - position else { throw FormatError("unexpected EOF") }
+
         var number: Number = 0
-        for byte in input[position..<position + size] { number = number << 8 | Number(truncatingIfNeeded: byte) }
+        for byte in input[position..<position + size] {
+            number = number << 8 | Number(truncatingIfNeeded: byte)
+        }
+
         position += size
         return number
     }
@@ -183,23 +215,38 @@ package struct MessagePackReader {
 struct MessagePackWriter {
     private(set) var bytes: [UInt8] = []
 
-    mutating func byte(_ byte: UInt8) { bytes.append(byte) }
+    mutating func byte(_ byte: UInt8) {
+        bytes.append(byte)
+    }
 
     mutating func value(_ value: MessagePack) {
         switch value {
-        case .null: bytes.append(0xc0)
-        case .bool(let flag): bytes.append(flag ? 0xc3 : 0xc2)
-        case .int(let number): int(number)
-        case .uint(let number): uint(number)
-        case .double(let number): tagged(0xcb, number.bitPattern)
+        case .null:
+            bytes.append(0xc0)
+        case .bool(let flag):
+            bytes.append(flag ? 0xc3 : 0xc2)
+        case .int(let number):
+            int(number)
+        case .uint(let number):
+            uint(number)
+        case .double(let number):
+            tagged(0xcb, number.bitPattern)
         case .bytes(let content):
             length(content.count, fixed: 0xa0, below: 32, 0xda, 0xdb)
             bytes += content
         case .array(let elements):
             length(elements.count, fixed: 0x90, below: 16, 0xdc, 0xdd)
-            for element in elements { self.value(element) }
+            for element in elements {
+                self.value(element)
+            }
         case .map(let members):
-            self.value(.keyed(members.map { MessagePack.KeyedEntry(key: .text($0.name), value: $0.value) }))
+            self.value(
+                .keyed(
+                    members.map {
+                        MessagePack.KeyedEntry(key: .text($0.name), value: $0.value)
+                    }
+                )
+            )
         case .keyed(let members):
             length(members.count, fixed: 0x80, below: 16, 0xde, 0xdf)
             for member in members {
@@ -230,7 +277,13 @@ struct MessagePackWriter {
         }
     }
 
-    private mutating func length(_ count: Int, fixed: UInt8, below limit: Int, _ short: UInt8, _ long: UInt8) {
+    private mutating func length(
+        _ count: Int,
+        fixed: UInt8,
+        below limit: Int,
+        _ short: UInt8,
+        _ long: UInt8
+    ) {
         if count < limit {
             bytes.append(fixed | UInt8(count))
         } else if count <= 0xffff {

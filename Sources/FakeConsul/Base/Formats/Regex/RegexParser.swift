@@ -30,7 +30,9 @@ struct RegexParser {
     /// The offset of the last item, if that was a repetition.
     private(set) var lastRepeat: Int?
 
-    init(_ pattern: String) { self.pattern = Array(pattern.utf8) }
+    init(_ pattern: String) {
+        self.pattern = Array(pattern.utf8)
+    }
 
     mutating func parse() throws(FormatError) -> RegexProgram {
         while offset < pattern.count {
@@ -39,42 +41,56 @@ struct RegexParser {
             lastRepeat = isRepeat ? start : nil
             guard !builder.isTooLarge else { throw tooLarge }
         }
+
         let whole = closeAlternatives()
         try push(whole)
         guard stack.count == 1 else { throw FormatError("missing closing )", in: text(0)) }
+
         let program = builder.finish(whole)
         guard (program.groupCount + 1) * program.instructions.count <= 64 * RegexProgram.maximumSize else {
             throw tooLarge
         }
+
         return program
     }
 
     /// Reads one item. Returns true if it was a repetition.
     private mutating func parseItem() throws(FormatError) -> Bool {
         switch pattern[offset] {
-        case UInt8(ascii: "("): try parseOpenParenthesis()
-        case UInt8(ascii: ")"): try parseCloseParenthesis()
+        case UInt8(ascii: "("):
+            try parseOpenParenthesis()
+        case UInt8(ascii: ")"):
+            try parseCloseParenthesis()
         case UInt8(ascii: "|"):
             offset += 1
             try push(closeBranch())
             stack.append(.bar)
-        case UInt8(ascii: "^"): try parseOperator(.check(flags.isMultiline ? .lineStart : .textStart), isNullable: true)
-        case UInt8(ascii: "$"): try parseOperator(.check(flags.isMultiline ? .lineEnd : .textEnd), isNullable: true)
-        case UInt8(ascii: "."): try parseOperator(flags.dotMatchesNewline ? .any : .anyButNewline)
-        case UInt8(ascii: "["): try push(builder.emit(try parseClass()))
-        case UInt8(ascii: "\\"): try parseBackslash()
+        case UInt8(ascii: "^"):
+            try parseOperator(.check(flags.isMultiline ? .lineStart : .textStart), isNullable: true)
+        case UInt8(ascii: "$"):
+            try parseOperator(.check(flags.isMultiline ? .lineEnd : .textEnd), isNullable: true)
+        case UInt8(ascii: "."):
+            try parseOperator(flags.dotMatchesNewline ? .any : .anyButNewline)
+        case UInt8(ascii: "["):
+            try push(builder.emit(try parseClass()))
+        case UInt8(ascii: "\\"):
+            try parseBackslash()
         case UInt8(ascii: "*"), UInt8(ascii: "+"), UInt8(ascii: "?"):
             try parseRepetition(by: pattern[offset])
             return true
-        case UInt8(ascii: "{"): return try parseCount()
-        default: try pushLiteral(nextScalar())
+        case UInt8(ascii: "{"):
+            return try parseCount()
+        default:
+            try pushLiteral(nextScalar())
         }
+
         return false
     }
 
-    private mutating func parseOperator(_ operation: RegexProgram.Operation, isNullable: Bool = false)
-        throws(FormatError)
-    {
+    private mutating func parseOperator(
+        _ operation: RegexProgram.Operation,
+        isNullable: Bool = false
+    ) throws(FormatError) {
         offset += 1
         try push(builder.emit(operation, isNullable: isNullable))
     }
@@ -84,7 +100,9 @@ struct RegexParser {
     }
 
     mutating func push(_ part: RegexFragment) throws(FormatError) {
-        guard part.height <= Self.maximumHeight else { throw FormatError("expression nests too deeply", in: text(0)) }
+        guard part.height <= Self.maximumHeight else {
+            throw FormatError("expression nests too deeply", in: text(0))
+        }
         stack.append(.part(part))
     }
 
@@ -98,7 +116,9 @@ struct RegexParser {
     }
 
     /// Returns the byte at this distance from the next one, or nil after the end.
-    func peek(_ distance: Int = 0) -> UInt8? { distance < pattern.count - offset ? pattern[offset + distance] : nil }
+    func peek(_ distance: Int = 0) -> UInt8? {
+        distance < pattern.count - offset ? pattern[offset + distance] : nil
+    }
 
     mutating func nextScalar() -> UInt32 {
         let scalar = pattern.decodeScalar(at: offset)
@@ -106,12 +126,16 @@ struct RegexParser {
         return scalar.value
     }
 
-    func find(_ byte: UInt8, from start: Int) -> Int? { pattern[min(start, pattern.count)...].firstIndex(of: byte) }
+    func find(_ byte: UInt8, from start: Int) -> Int? {
+        pattern[min(start, pattern.count)...].firstIndex(of: byte)
+    }
 
     // MARK: Groups and alternatives
 
     private mutating func parseOpenParenthesis() throws(FormatError) {
-        if peek(1) == UInt8(ascii: "?") { return try parseGroupFlags() }
+        if peek(1) == UInt8(ascii: "?") {
+            return try parseGroupFlags()
+        }
         offset += 1
         openGroup()
     }
@@ -126,6 +150,7 @@ struct RegexParser {
         guard case .open(let outer, let group)? = stack.popLast() else {
             throw FormatError("unexpected )", in: text(0))
         }
+
         flags = outer
         offset += 1
         try push(group.map { builder.capture(whole, as: $0) } ?? whole)
@@ -154,18 +179,32 @@ struct RegexParser {
     /// Reads `(?P<name>`, or `(?` with flags and `)` or `:`.
     private mutating func parseGroupFlags() throws(FormatError) {
         let start = offset
-        if peek(2) == UInt8(ascii: "P"), peek(3) == UInt8(ascii: "<"), peek(4) != nil { return try parseNamedGroup() }
+        if peek(2) == UInt8(ascii: "P"), peek(3) == UInt8(ascii: "<"), peek(4) != nil {
+            return try parseNamedGroup()
+        }
+
         offset += 2
         var new = flags
         var isNegated = false
         var sawFlag = false
+
         while offset < pattern.count {
             switch Unicode.Scalar(nextScalar()) {
-            case "i": (new.foldsCase, sawFlag) = (!isNegated, true)
-            case "m": (new.isMultiline, sawFlag) = (!isNegated, true)
-            case "s": (new.dotMatchesNewline, sawFlag) = (!isNegated, true)
-            case "U": (new.isUngreedy, sawFlag) = (!isNegated, true)
-            case "-" where !isNegated: (isNegated, sawFlag) = (true, false)
+            case "i":
+                new.foldsCase = !isNegated
+                sawFlag = true
+            case "m":
+                new.isMultiline = !isNegated
+                sawFlag = true
+            case "s":
+                new.dotMatchesNewline = !isNegated
+                sawFlag = true
+            case "U":
+                new.isUngreedy = !isNegated
+                sawFlag = true
+            case "-" where !isNegated:
+                isNegated = true
+                sawFlag = false
             case ":" where sawFlag || !isNegated:
                 stack.append(.open(flags, group: nil))
                 flags = new
@@ -173,9 +212,11 @@ struct RegexParser {
             case ")" where sawFlag || !isNegated:
                 flags = new
                 return
-            default: throw FormatError("invalid or unsupported Perl syntax", in: text(start, to: offset))
+            default:
+                throw FormatError("invalid or unsupported Perl syntax", in: text(start, to: offset))
             }
         }
+
         throw FormatError("invalid or unsupported Perl syntax", in: text(start))
     }
 
@@ -183,10 +224,12 @@ struct RegexParser {
         guard let end = find(UInt8(ascii: ">"), from: offset) else {
             throw FormatError("invalid named capture", in: text(offset))
         }
+
         let name = pattern[(offset + 4)..<max(end, offset + 4)]
         guard !name.isEmpty, name.allSatisfy(\.isWordByte) else {
             throw FormatError("invalid named capture", in: text(offset, to: end + 1))
         }
+
         offset = end + 1
         openGroup()
     }
@@ -211,15 +254,19 @@ extension RegexParser {
             try pushLiteral(nextScalar())
             return false
         }
+
         offset = end
         let isInRange = least <= Self.maximumRepeat && (most ?? 0) <= Self.maximumRepeat && least <= most ?? least
         guard isInRange else { throw FormatError("invalid repeat count", in: text(start, to: offset)) }
+
         let (part, isGreedy) = try takeRepeated(from: start)
         let copies = max(1, most ?? least) * part.copies
         if max(least, most ?? 0) >= 2, copies > Self.maximumRepeat {
             throw FormatError("invalid repeat count", in: text(start, to: offset))
         }
+
         guard let whole = builder.repeated(part, least, most, isGreedy: isGreedy) else { throw tooLarge }
+
         try push(whole)
         return true
     }
@@ -230,10 +277,15 @@ extension RegexParser {
             offset += 1
             isGreedy.toggle()
         }
-        if let lastRepeat { throw FormatError("invalid nested repetition operator", in: text(lastRepeat, to: offset)) }
+
+        if let lastRepeat {
+            throw FormatError("invalid nested repetition operator", in: text(lastRepeat, to: offset))
+        }
+
         guard case .part(let part)? = stack.last else {
             throw FormatError("missing argument to repetition operator", in: text(start, to: offset))
         }
+
         stack.removeLast()
         return (part, isGreedy)
     }
@@ -241,10 +293,12 @@ extension RegexParser {
     private func count() -> (least: Int, most: Int?, end: Int)? {
         var place = offset + 1
         guard let least = number(at: &place), place < pattern.count else { return nil }
+
         var most: Int? = least
         if pattern[place] == UInt8(ascii: ",") {
             place += 1
             guard place < pattern.count else { return nil }
+
             if pattern[place] == UInt8(ascii: "}") {
                 most = nil
             } else {
@@ -252,6 +306,7 @@ extension RegexParser {
                 most = number
             }
         }
+
         guard place < pattern.count, pattern[place] == UInt8(ascii: "}") else { return nil }
         return (least, most, place + 1)
     }

@@ -34,7 +34,9 @@ struct RegexProgram: Sendable {
         case match
     }
 
-    enum Assertion: Sendable { case textStart, textEnd, lineStart, lineEnd, wordBoundary, noWordBoundary }
+    enum Assertion: Sendable {
+        case textStart, textEnd, lineStart, lineEnd, wordBoundary, noWordBoundary
+    }
 
     func accepts(_ scalar: UInt32, at index: Int32) -> Bool {
         switch instructions[Int(index)].operation {
@@ -101,7 +103,11 @@ struct RegexBuilder {
 
     mutating func concatenate(_ parts: [RegexFragment]) -> RegexFragment {
         guard var whole = parts.first else { return emit(.nothing, isNullable: true) }
-        if parts.count > 1 { whole.height += 1 }
+
+        if parts.count > 1 {
+            whole.height += 1
+        }
+
         for part in parts.dropFirst() {
             patch(whole.exits, to: part.entry)
             whole.exits = part.exits
@@ -109,21 +115,29 @@ struct RegexBuilder {
             whole.height = max(whole.height, part.height + 1)
             whole.copies = max(whole.copies, part.copies)
         }
+
         return whole
     }
 
     /// Tries the parts in their order.
     mutating func alternate(_ parts: [RegexFragment]) -> RegexFragment {
         guard var whole = parts.last else { return emit(.nothing, isNullable: true) }
+
         for part in parts.dropLast().reversed() {
             let split = append(.split)
             program.instructions[Int(split)].next = part.entry
             program.instructions[Int(split)].other = whole.entry
             whole.exits += part.exits
             whole = RegexFragment(
-                first: part.first, entry: split, exits: whole.exits, isNullable: whole.isNullable || part.isNullable,
-                height: max(whole.height, part.height + 1), copies: max(whole.copies, part.copies))
+                first: part.first,
+                entry: split,
+                exits: whole.exits,
+                isNullable: whole.isNullable || part.isNullable,
+                height: max(whole.height, part.height + 1),
+                copies: max(whole.copies, part.copies)
+            )
         }
+
         return whole
     }
 
@@ -178,18 +192,28 @@ struct RegexBuilder {
             whole.entry = whole.exits[0] / 2
             whole.isNullable = true
         }
+
         return whole
     }
 
     /// Builds `x{least,most}`. Without `most`, there is no upper limit. Returns nil if the program would be too large.
-    mutating func repeated(_ part: RegexFragment, _ least: Int, _ most: Int?, isGreedy: Bool) -> RegexFragment? {
+    mutating func repeated(
+        _ part: RegexFragment,
+        _ least: Int,
+        _ most: Int?,
+        isGreedy: Bool
+    ) -> RegexFragment? {
         var whole: RegexFragment
         let size = program.instructions.count - Int(part.first)
         guard size * max(1, most ?? least) <= RegexProgram.maximumSize else { return nil }
+
         switch (least, most) {
-        case (_, 0): whole = emit(.nothing, isNullable: true)
-        case (0, nil): whole = zeroOrMore(part, isGreedy: isGreedy)
-        case (1, nil): whole = oneOrMore(part, isGreedy: isGreedy)
+        case (_, 0):
+            whole = emit(.nothing, isNullable: true)
+        case (0, nil):
+            whole = zeroOrMore(part, isGreedy: isGreedy)
+        case (1, nil):
+            whole = oneOrMore(part, isGreedy: isGreedy)
         case (_, nil):
             let parts = copies(of: part, least)
             whole = concatenate(Array(parts.dropLast()) + [oneOrMore(parts[least - 1], isGreedy: isGreedy)])
@@ -197,11 +221,21 @@ struct RegexBuilder {
             let parts = copies(of: part, most)
             var rest: RegexFragment?
             for optionalPart in parts[least...].reversed() {
-                rest = optional(concatenate([optionalPart] + (rest.map { [$0] } ?? [])), isGreedy: isGreedy)
+                rest = optional(
+                    concatenate([optionalPart] + (rest.map { [$0] } ?? [])),
+                    isGreedy: isGreedy
+                )
             }
             whole = concatenate(Array(parts[..<least]) + (rest.map { [$0] } ?? []))
         }
-        whole = RegexFragment(first: part.first, entry: whole.entry, exits: whole.exits, isNullable: whole.isNullable)
+
+        whole = RegexFragment(
+            first: part.first,
+            entry: whole.entry,
+            exits: whole.exits,
+            isNullable: whole.isNullable
+        )
+
         whole.height = part.height + 1
         whole.copies = most == 0 ? 1 : max(1, most ?? least) * part.copies
         return whole
@@ -216,10 +250,16 @@ struct RegexBuilder {
             + (1..<max(1, count)).map { number in
                 let shift = size * Int32(number)
                 for var instruction in original {
-                    if instruction.next >= 0 { instruction.next += shift }
-                    if instruction.other >= 0 { instruction.other += shift }
+                    if instruction.next >= 0 {
+                        instruction.next += shift
+                    }
+                    if instruction.other >= 0 {
+                        instruction.other += shift
+                    }
+
                     program.instructions.append(instruction)
                 }
+
                 var copy = part
                 copy.entry += shift
                 copy.exits = part.exits.map { $0 + 2 * shift }

@@ -2,7 +2,9 @@
 
 extension FormatError {
     /// The error of Go's package regexp for an invalid part of a pattern.
-    init(_ reason: String, in expression: String) { self.init("error parsing regexp: \(reason): `\(expression)`") }
+    init(_ reason: String, in expression: String) {
+        self.init("error parsing regexp: \(reason): `\(expression)`")
+    }
 }
 
 /// A regular expression in the syntax of Go 1.20's package regexp (RE2). Matching takes linear time.
@@ -18,7 +20,9 @@ package struct RegularExpression: Sendable {
     }
 
     /// Returns true if the pattern matches anywhere in the text (`MatchString`).
-    package func isMatch(_ text: String) -> Bool { isMatch(Array(text.utf8)) }
+    package func isMatch(_ text: String) -> Bool {
+        isMatch(Array(text.utf8))
+    }
 
     func isMatch(_ text: [UInt8]) -> Bool {
         var search = RegexSearch(program, on: text, findsGroups: false)
@@ -32,7 +36,8 @@ package struct RegularExpression: Sendable {
         var search = RegexSearch(program, on: bytes, findsGroups: true)
         return search.run().map { bounds in
             stride(from: 0, to: bounds.count, by: 2).map { slot in
-                let (start, end) = (bounds[slot], bounds[slot + 1])
+                let start = bounds[slot]
+                let end = bounds[slot + 1]
                 return start >= 0 && end >= start ? String(decoding: bytes[start..<end], as: UTF8.self) : ""
             }
         }
@@ -77,27 +82,40 @@ private struct RegexSearch {
         var next: [Thread] = []
         var best: [Int]?
         var offset = 0
+
         while true {
             if best == nil {
                 bounds = unset
-                if findsGroups { bounds[0] = offset }
+                if findsGroups {
+                    bounds[0] = offset
+                }
                 reach(program.start, at: offset, waiting: &current)
             }
+
             let scalar = text.decodeScalar(at: offset)
             let after = offset + scalar.width
             next.removeAll(keepingCapacity: true)
+
             for thread in current {
                 if case .match = program.instructions[Int(thread.index)].operation {
-                    if !findsGroups { return [] }
+                    if !findsGroups {
+                        return []
+                    }
                     best = thread.bounds
                     best?[1] = offset
                     break
                 }
+
                 guard !scalar.isEnd, program.accepts(scalar.value, at: thread.index) else { continue }
+
                 bounds = thread.bounds
                 reach(program.instructions[Int(thread.index)].next, at: after, waiting: &next)
             }
-            if scalar.isEnd || (next.isEmpty && best != nil) { return best }
+
+            if scalar.isEnd || (next.isEmpty && best != nil) {
+                return best
+            }
+
             swap(&current, &next)
             offset = after
         }
@@ -108,7 +126,8 @@ private struct RegexSearch {
         pending.append(.follow(start))
         while let step = pending.popLast() {
             switch step {
-            case .restore(let slot, let value): bounds[slot] = value
+            case .restore(let slot, let value):
+                bounds[slot] = value
             case .follow(let index):
                 guard reached[Int(index)] != offset else { continue }
                 reached[Int(index)] = offset
@@ -123,9 +142,12 @@ private struct RegexSearch {
         case .split:
             pending.append(.follow(instruction.other))
             pending.append(.follow(instruction.next))
-        case .nothing: pending.append(.follow(instruction.next))
+        case .nothing:
+            pending.append(.follow(instruction.next))
         case .check(let assertion):
-            if assertion.holds(in: text, at: offset) { pending.append(.follow(instruction.next)) }
+            if assertion.holds(in: text, at: offset) {
+                pending.append(.follow(instruction.next))
+            }
         case .save(let slot):
             if findsGroups {
                 pending.append(.restore(slot: Int(slot), value: bounds[Int(slot)]))

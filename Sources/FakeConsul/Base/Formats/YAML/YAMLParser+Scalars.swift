@@ -11,6 +11,7 @@ extension YAMLParser {
         case UInt8(ascii: "|"), UInt8(ascii: ">"): return .string(try literal(in: parent))
         default: return Self.typed(try plain(in: parent))
         }
+
         cursor.skipBlanks()
         guard cursor.isAtLineEnd else { throw failure("unexpected \(cursor.found) after the value") }
         return value
@@ -18,12 +19,15 @@ extension YAMLParser {
 
     private func checkStart() throws(Failure) {
         switch cursor.byte {
-        case UInt8(ascii: "&"), UInt8(ascii: "*"): throw failure(Self.noAnchors)
-        case UInt8(ascii: "!"): throw failure("tags are not supported")
+        case UInt8(ascii: "&"), UInt8(ascii: "*"):
+            throw failure(Self.noAnchors)
+        case UInt8(ascii: "!"):
+            throw failure("tags are not supported")
         case UInt8(ascii: "@"), UInt8(ascii: "`"), UInt8(ascii: "%"), UInt8(ascii: "|"), UInt8(ascii: ">"),
             UInt8(ascii: "}"), UInt8(ascii: "]"), UInt8(ascii: ","):
             throw failure("a text that begins with \(cursor.found) needs quotes")
-        default: break
+        default:
+            break
         }
     }
 
@@ -31,7 +35,10 @@ extension YAMLParser {
 
     private mutating func plain(in parent: Int) throws(Failure) -> String {
         try checkStart()
-        if cursor.isAtDash { throw failure("a list begins on a new line") }
+        if cursor.isAtDash {
+            throw failure("a list begins on a new line")
+        }
+
         var text = try plainLine()
         while cursor.byte == .newline {
             let end = cursor
@@ -40,18 +47,22 @@ extension YAMLParser {
                 cursor = end
                 break
             }
+
             text += gap
             text += try plainLine(mistake: "this line is indented too far")
         }
+
         return String(decoding: text, as: UTF8.self)
     }
 
     /// - Parameter mistake: what a colon with a space means here.
-    private mutating func plainLine(mistake: String = "a text with a colon and a space needs quotes") throws(Failure)
-        -> [UInt8]
-    {
+    private mutating func plainLine(
+        mistake: String = "a text with a colon and a space needs quotes"
+    ) throws(Failure) -> [UInt8] {
         let text = unquoted()
-        if cursor.byte == UInt8(ascii: ":") { throw failure(mistake) }
+        if cursor.byte == UInt8(ascii: ":") {
+            throw failure(mistake)
+        }
         return text
     }
 
@@ -59,11 +70,17 @@ extension YAMLParser {
     mutating func unquoted(before marks: String = "", upTo limit: Int = .max) -> [UInt8] {
         var text: [UInt8] = []
         while let byte = cursor.byte, byte != .newline, !marks.utf8.contains(byte), text.count <= limit {
-            if byte == UInt8(ascii: ":"), cursor.isSeparator(1) { break }
-            if byte == UInt8(ascii: "#"), text.last?.isBlank ?? true { break }
+            if byte == UInt8(ascii: ":"), cursor.isSeparator(1) {
+                break
+            }
+            if byte == UInt8(ascii: "#"), text.last?.isBlank ?? true {
+                break
+            }
+
             text.append(byte)
             cursor.advance()
         }
+
         text.removeTrailingBlanks()
         return text
     }
@@ -72,19 +89,27 @@ extension YAMLParser {
     private mutating func skipBreaks() -> [UInt8] {
         var breaks = 0
         while let byte = cursor.byte, byte == .newline || byte.isBlank {
-            if byte == .newline { breaks += 1 }
+            if byte == .newline {
+                breaks += 1
+            }
             cursor.advance()
         }
+
         return breaks == 1 ? [.space] : [UInt8](repeating: .newline, count: breaks - 1)
     }
 
     private static func typed(_ text: String) -> JSONValue {
         switch text {
-        case "", "~", "null", "Null", "NULL": return .null
-        case "true", "True", "TRUE": return .bool(true)
-        case "false", "False", "FALSE": return .bool(false)
+        case "", "~", "null", "Null", "NULL":
+            return .null
+        case "true", "True", "TRUE":
+            return .bool(true)
+        case "false", "False", "FALSE":
+            return .bool(false)
         default:
-            if case .number? = JSONValue.reading(Array(text.utf8)) { return .number(text) }
+            if case .number? = JSONValue.reading(Array(text.utf8)) {
+                return .number(text)
+            }
             return .string(text)
         }
     }
@@ -97,6 +122,7 @@ extension YAMLParser {
         cursor.advance()
         var chomping: UInt8?
         var indentation: Int?
+
         while let byte = cursor.byte, !byte.isBlank, byte != .newline {
             if byte == UInt8(ascii: "-") || byte == UInt8(ascii: "+"), chomping == nil {
                 chomping = byte
@@ -105,10 +131,13 @@ extension YAMLParser {
             } else {
                 throw failure("unexpected \(cursor.found) before a block of text")
             }
+
             cursor.advance()
         }
+
         cursor.skipBlanks()
         guard cursor.isAtLineEnd else { throw failure("a block of text begins on the next line") }
+
         _ = cursor.takeLine()
         var lines = literalLines(in: parent, indentation)
         var trailing = 0
@@ -116,9 +145,15 @@ extension YAMLParser {
             lines.removeLast()
             trailing += 1
         }
+
         var text = isFolded ? Self.folded(lines) : Array(lines.joined(separator: [.newline]))
-        if chomping != UInt8(ascii: "-"), !lines.isEmpty { text.append(.newline) }
-        if chomping == UInt8(ascii: "+") { text += [UInt8](repeating: .newline, count: trailing) }
+        if chomping != UInt8(ascii: "-"), !lines.isEmpty {
+            text.append(.newline)
+        }
+        if chomping == UInt8(ascii: "+") {
+            text += [UInt8](repeating: .newline, count: trailing)
+        }
+
         return String(decoding: text, as: UTF8.self)
     }
 
@@ -131,11 +166,17 @@ extension YAMLParser {
                 lines.append(cursor.takeLine().dropFirst(indentation ?? .max))
                 continue
             }
-            if indentation == nil, spaces >= parent { indentation = spaces }
+
+            if indentation == nil, spaces >= parent {
+                indentation = spaces
+            }
+
             guard let indentation, spaces >= indentation else { break }
+
             cursor.advance(by: indentation)
             lines.append(cursor.takeLine())
         }
+
         return lines
     }
 
@@ -149,13 +190,19 @@ extension YAMLParser {
                 breaks += 1
                 continue
             }
+
             let isPlain = !first.isBlank
-            if wasPlain, isPlain, breaks == 0 { text.append(.space) }
+            if wasPlain, isPlain, breaks == 0 {
+                text.append(.space)
+            }
+
             let kept = breaks + (text.isEmpty || wasPlain && isPlain ? 0 : 1)
             text += [UInt8](repeating: .newline, count: kept)
             text += line
-            (breaks, wasPlain) = (0, isPlain)
+            breaks = 0
+            wasPlain = isPlain
         }
+
         return text
     }
 
@@ -167,6 +214,7 @@ extension YAMLParser {
         let quote = cursor.byte
         cursor.advance()
         var text: [UInt8] = []
+
         while let byte = cursor.byte {
             switch byte {
             case UInt8(ascii: "'") where quote == byte && cursor[1] == byte:
@@ -175,7 +223,8 @@ extension YAMLParser {
             case quote:
                 cursor.advance()
                 return String(decoding: text, as: UTF8.self)
-            case UInt8(ascii: "\\") where quote == UInt8(ascii: "\""): try escape(&text)
+            case UInt8(ascii: "\\") where quote == UInt8(ascii: "\""):
+                try escape(&text)
             case .newline:
                 text.removeTrailingBlanks()
                 text += skipBreaks()
@@ -184,35 +233,57 @@ extension YAMLParser {
                 cursor.advance()
             }
         }
+
         throw failure("the quote that begins here does not end", at: start)
     }
 
     private static let escapes: [UInt8: UInt32] = [
-        UInt8(ascii: "n"): 0x0a, UInt8(ascii: "t"): 0x09, UInt8(ascii: "\""): 0x22, UInt8(ascii: "\\"): 0x5c,
-        UInt8(ascii: "/"): 0x2f, UInt8(ascii: "0"): 0, UInt8(ascii: "a"): 7, UInt8(ascii: "b"): 8,
-        UInt8(ascii: "e"): 0x1b, UInt8(ascii: "f"): 0x0c, UInt8(ascii: "r"): 0x0d, UInt8(ascii: "v"): 0x0b,
-        .space: 0x20, UInt8(ascii: "\t"): 9, UInt8(ascii: "_"): 0xa0, UInt8(ascii: "N"): 0x85,
-        UInt8(ascii: "L"): 0x2028, UInt8(ascii: "P"): 0x2029,
+        UInt8(ascii: "n"): 0x0a,
+        UInt8(ascii: "t"): 0x09,
+        UInt8(ascii: "\""): 0x22,
+        UInt8(ascii: "\\"): 0x5c,
+        UInt8(ascii: "/"): 0x2f,
+        UInt8(ascii: "0"): 0,
+        UInt8(ascii: "a"): 7,
+        UInt8(ascii: "b"): 8,
+        UInt8(ascii: "e"): 0x1b,
+        UInt8(ascii: "f"): 0x0c,
+        UInt8(ascii: "r"): 0x0d,
+        UInt8(ascii: "v"): 0x0b,
+        .space: 0x20,
+        UInt8(ascii: "\t"): 9,
+        UInt8(ascii: "_"): 0xa0,
+        UInt8(ascii: "N"): 0x85,
+        UInt8(ascii: "L"): 0x2028,
+        UInt8(ascii: "P"): 0x2029,
     ]
 
     private mutating func escape(_ text: inout [UInt8]) throws(Failure) {
         let start = cursor.position
         let byte = cursor[1]
         cursor.advance(by: 2)
-        if byte == .newline { return cursor.skipBlanks() }
+
+        if byte == .newline {
+            return cursor.skipBlanks()
+        }
+
         let digits: [UInt8?: Int] = [UInt8(ascii: "x"): 2, UInt8(ascii: "u"): 4, UInt8(ascii: "U"): 8]
         var code = byte.flatMap { Self.escapes[$0] }
         if let count = digits[byte] {
             code = 0
             for _ in 0..<count {
-                guard let digit = cursor.byte?.hexDigit else { throw failure("expected \(count) hexadecimal digits") }
+                guard let digit = cursor.byte?.hexDigit else {
+                    throw failure("expected \(count) hexadecimal digits")
+                }
                 code = (code ?? 0) << 4 | UInt32(digit)
                 cursor.advance()
             }
         }
+
         guard let code, let scalar = Unicode.Scalar(code) else {
             throw failure("unknown escape: write \\\\ for a backslash, or use single quotes", at: start)
         }
+
         text += Array(String(Character(scalar)).utf8)
     }
 
@@ -228,35 +299,52 @@ extension YAMLParser {
         cursor.advance()
         var members: [(name: String, value: JSONValue)] = []
         var names: Set<String> = []
+
         while true {
             try skipSpace()
-            if cursor.isAtEnd { throw failure("the bracket that begins here does not end", at: start) }
-            if cursor.byte == end { break }
+            if cursor.isAtEnd {
+                throw failure("the bracket that begins here does not end", at: start)
+            }
+            if cursor.byte == end {
+                break
+            }
+
             var name = "\(members.count)"
             if !isList {
                 let place = cursor.position
                 name = try flowKey()
-                if !names.insert(name).inserted { throw failure("\(name) is given twice", at: place) }
+                if !names.insert(name).inserted {
+                    throw failure("\(name) is given twice", at: place)
+                }
             }
+
             let place = isList ? "\(path)[\(name)]" : path.isEmpty ? name : path + "." + name
             members.append((name, try flowValue(at: place)))
             try skipSpace()
+
             if cursor.byte == UInt8(ascii: ",") {
                 cursor.advance()
             } else if cursor.byte != end {
                 throw failure("expected a comma or \(isList ? "]" : "}"), not \(cursor.found)")
             }
         }
+
         cursor.advance()
         return isList ? .array(members.map(\.value)) : .object(members)
     }
 
     private mutating func flowKey() throws(Failure) -> String {
-        if cursor.byte == UInt8(ascii: "{") { throw failure("a text that begins with {{ needs quotes") }
+        if cursor.byte == UInt8(ascii: "{") {
+            throw failure("a text that begins with {{ needs quotes")
+        }
+
         let isQuoted = cursor.byte == UInt8(ascii: "\"") || cursor.byte == UInt8(ascii: "'")
         let key = isQuoted ? try quoted() : try flowText()
         try skipSpace()
-        guard cursor.byte == UInt8(ascii: ":") else { throw failure("expected a colon, not \(cursor.found)") }
+        guard cursor.byte == UInt8(ascii: ":") else {
+            throw failure("expected a colon, not \(cursor.found)")
+        }
+
         cursor.advance()
         return key
     }
@@ -264,6 +352,7 @@ extension YAMLParser {
     private mutating func flowValue(at path: String) throws(Failure) -> JSONValue {
         try skipSpace()
         note(path)
+
         switch cursor.byte {
         case UInt8(ascii: "["), UInt8(ascii: "{"): return try flow(at: path)
         case UInt8(ascii: "\""), UInt8(ascii: "'"): return .string(try quoted())
@@ -272,7 +361,9 @@ extension YAMLParser {
     }
 
     private mutating func flowText() throws(Failure) -> String {
-        if cursor.byte != UInt8(ascii: ","), cursor.byte != UInt8(ascii: "}") { try checkStart() }
+        if cursor.byte != UInt8(ascii: ","), cursor.byte != UInt8(ascii: "}") {
+            try checkStart()
+        }
         return String(decoding: unquoted(before: ",[]{}"), as: UTF8.self)
     }
 }

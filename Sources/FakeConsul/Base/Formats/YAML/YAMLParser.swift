@@ -15,8 +15,11 @@ extension LocatedDocument {
         var documents: [LocatedDocument] = []
         repeat {
             let value = try parser.nextDocument()
-            if value != .null { documents.append(LocatedDocument(value: value, places: parser.places)) }
+            if value != .null {
+                documents.append(LocatedDocument(value: value, places: parser.places))
+            }
         } while !parser.cursor.isAtEnd
+
         return documents
     }
 }
@@ -35,7 +38,9 @@ struct YAMLParser {
     /// Longer paths get no position, so that a hostile file can't fill the memory.
     private static let longestPath = 256
 
-    init(_ text: [UInt8]) { cursor = YAMLCursor(text) }
+    init(_ text: [UInt8]) {
+        cursor = YAMLCursor(text)
+    }
 
     /// Reads the only document of a file.
     mutating func document() throws(Failure) -> JSONValue {
@@ -48,16 +53,20 @@ struct YAMLParser {
     mutating func nextDocument() throws(Failure) -> JSONValue {
         places = [:]
         try skipSpace()
+
         if cursor.isAtMarker {
             cursor.advance(by: 3)
             try skipSpace()
         }
+
         let value = try block(in: 0, at: "")
         try skipSpace()
+
         if cursor.isAtMarker, cursor.byte == UInt8(ascii: ".") {
             cursor.advance(by: 3)
             try skipSpace()
         }
+
         guard cursor.isAtEnd || cursor.isAtMarker else { throw failure("unexpected \(cursor.found)") }
         return value
     }
@@ -69,13 +78,19 @@ struct YAMLParser {
 
     mutating func enter() throws(Failure) {
         depth += 1
-        if depth > Self.maxNesting { throw failure("nested too deeply") }
+        if depth > Self.maxNesting {
+            throw failure("nested too deeply")
+        }
     }
 
-    mutating func leave() { depth -= 1 }
+    mutating func leave() {
+        depth -= 1
+    }
 
     mutating func note(_ path: String, at place: TextPosition? = nil) {
-        if path.utf8.count <= Self.longestPath, places[path] == nil { places[path] = place ?? cursor.position }
+        if path.utf8.count <= Self.longestPath, places[path] == nil {
+            places[path] = place ?? cursor.position
+        }
     }
 
     /// Skips blanks, empty lines and comments.
@@ -91,8 +106,10 @@ struct YAMLParser {
                 isIndentation = true
             case UInt8(ascii: "\t") where isIndentation && !cursor.isAtBlankLine:
                 throw failure("a tab cannot indent a line: use spaces")
-            case let byte where byte.isBlank: cursor.advance()
-            default: return
+            case let byte where byte.isBlank:
+                cursor.advance()
+            default:
+                return
             }
         }
     }
@@ -102,12 +119,20 @@ struct YAMLParser {
     /// Reads the value at the cursor if it stands further right than `parent`. Otherwise the value is null.
     private mutating func block(in parent: Int, at path: String) throws(Failure) -> JSONValue {
         guard !cursor.isAtEnd, !cursor.isAtMarker, cursor.column > parent else { return .null }
+
         note(path)
         try enter()
         defer { leave() }
-        if cursor.isAtDash { return try list(at: path) }
+
+        if cursor.isAtDash {
+            return try list(at: path)
+        }
+
         let start = cursor.position
-        if let key = try key() { return try mapping(key, from: start, at: path) }
+        if let key = try key() {
+            return try mapping(key, from: start, at: path)
+        }
+
         return try scalar(in: parent, at: path)
     }
 
@@ -120,29 +145,45 @@ struct YAMLParser {
             elements.append(try block(in: column, at: "\(path)[\(elements.count)]"))
             try skipSpace()
         }
+
         try checkIndentation(column)
         return .array(elements)
     }
 
-    private mutating func mapping(_ first: String, from start: TextPosition, at path: String) throws(Failure)
-        -> JSONValue
-    {
+    private mutating func mapping(
+        _ first: String,
+        from start: TextPosition,
+        at path: String
+    ) throws(Failure) -> JSONValue {
         var members: [(name: String, value: JSONValue)] = []
         var names: Set<String> = []
-        var (key, position) = (first, start)
+        var key = first
+        var position = start
+
         while true {
-            if !names.insert(key).inserted { throw failure("\(key) is given twice", at: position) }
+            if !names.insert(key).inserted {
+                throw failure("\(key) is given twice", at: position)
+            }
+
             let place = path.isEmpty ? key : path + "." + key
             note(place, at: position)
             members.append((key, try member(in: start.column, at: place)))
             try skipSpace()
             try checkIndentation(start.column)
             guard !cursor.isAtEnd, !cursor.isAtMarker, cursor.column == start.column else { break }
+
             position = cursor.position
-            if cursor.isAtDash { throw failure("expected a name, not an element of a list") }
-            guard let next = try self.key() else { throw failure("expected a name with a colon after it") }
+            if cursor.isAtDash {
+                throw failure("expected a name, not an element of a list")
+            }
+
+            guard let next = try self.key() else {
+                throw failure("expected a name with a colon after it")
+            }
+
             key = next
         }
+
         return .object(members)
     }
 
@@ -155,7 +196,10 @@ struct YAMLParser {
     /// Reads the value after a key and its colon.
     private mutating func member(in column: Int, at path: String) throws(Failure) -> JSONValue {
         cursor.skipBlanks()
-        if !cursor.isAtLineEnd { return try scalar(in: column, at: path) }
+        if !cursor.isAtLineEnd {
+            return try scalar(in: column, at: path)
+        }
+
         try skipSpace()
         // A list may begin below the first letter of its key.
         if cursor.column == column, cursor.isAtDash, !cursor.isAtMarker {
@@ -163,6 +207,7 @@ struct YAMLParser {
             defer { leave() }
             return try list(at: path)
         }
+
         return try block(in: column, at: path)
     }
 
@@ -175,17 +220,24 @@ struct YAMLParser {
         case UInt8(ascii: "\""), UInt8(ascii: "'"):
             key = try quoted()
             cursor.skipBlanks()
-        case UInt8(ascii: "?") where cursor.isSeparator(1): throw failure("keys must be simple texts")
-        case UInt8(ascii: "["), UInt8(ascii: "{"), UInt8(ascii: "|"), UInt8(ascii: ">"): return nil
+        case UInt8(ascii: "?") where cursor.isSeparator(1):
+            throw failure("keys must be simple texts")
+        case UInt8(ascii: "["), UInt8(ascii: "{"), UInt8(ascii: "|"), UInt8(ascii: ">"):
+            return nil
         default:
             key = String(decoding: unquoted(upTo: Self.longestKey), as: UTF8.self)
             isAnchor = key.hasPrefix("&") || key.hasPrefix("*") || key == "<<"
         }
+
         guard cursor.byte == UInt8(ascii: ":"), cursor.isSeparator(1), cursor.line == start.line else {
             cursor = start
             return nil
         }
-        if isAnchor { throw failure(Self.noAnchors, at: start.position) }
+
+        if isAnchor {
+            throw failure(Self.noAnchors, at: start.position)
+        }
+
         cursor.advance()
         return key
     }
@@ -220,6 +272,7 @@ struct YAMLCursor {
         for _ in 0..<count where offset < text.count {
             let byte = text[offset]
             offset += 1
+
             if byte == .newline {
                 line += 1
                 column = 1
@@ -229,24 +282,34 @@ struct YAMLCursor {
         }
     }
 
-    mutating func skipBlanks() { while let byte, byte.isBlank { advance() } }
+    mutating func skipBlanks() {
+        while let byte, byte.isBlank {
+            advance()
+        }
+    }
 
     mutating func takeLine() -> ArraySlice<UInt8> {
         let start = offset
-        while let byte, byte != .newline { advance() }
+        while let byte, byte != .newline {
+            advance()
+        }
         defer { advance() }
         return text[start..<offset]
     }
 
     var spaces: Int {
         var count = 0
-        while self[count] == .space { count += 1 }
+        while self[count] == .space {
+            count += 1
+        }
         return count
     }
 
     var isAtBlankLine: Bool {
         var count = 0
-        while let byte = self[count], byte.isBlank { count += 1 }
+        while let byte = self[count], byte.isBlank {
+            count += 1
+        }
         return self[count] == nil || self[count] == .newline
     }
 
@@ -258,16 +321,26 @@ struct YAMLCursor {
 
     /// True at a line with `---` or `...`, which separate documents.
     var isAtMarker: Bool {
-        guard column == 1, let byte, byte == UInt8(ascii: "-") || byte == UInt8(ascii: ".") else { return false }
+        guard column == 1,
+            let byte,
+            byte == UInt8(ascii: "-") || byte == UInt8(ascii: ".")
+        else {
+            return false
+        }
+
         return self[1] == byte && self[2] == byte && isSeparator(3)
     }
 
     /// Returns true if a blank, the end of the line or the end of the text is at this distance.
-    func isSeparator(_ distance: Int) -> Bool { self[distance].map { $0.isBlank || $0 == .newline } ?? true }
+    func isSeparator(_ distance: Int) -> Bool {
+        self[distance].map { $0.isBlank || $0 == .newline } ?? true
+    }
 
     var found: String {
         guard let byte else { return "the end of the file" }
-        if byte == .newline { return "the end of the line" }
+        if byte == .newline {
+            return "the end of the line"
+        }
         let character = text[offset...].prefix(4)
         return String(String(decoding: character, as: UTF8.self).prefix(1))
     }
@@ -279,4 +352,10 @@ extension UInt8 {
     fileprivate static let `return` = UInt8(ascii: "\r")
 }
 
-extension [UInt8] { mutating func removeTrailingBlanks() { while let last, last.isBlank { removeLast() } } }
+extension [UInt8] {
+    mutating func removeTrailingBlanks() {
+        while let last, last.isBlank {
+            removeLast()
+        }
+    }
+}

@@ -8,18 +8,23 @@ extension Cluster {
         return coordinate(of: agent, pool: "lan " + datacenter) { $0.identity.datacenter == datacenter }
     }
 
-    func wanCoordinate(of agent: Agent) -> Coordinate { coordinate(of: agent, pool: "wan", \.identity.isServer) }
+    func wanCoordinate(of agent: Agent) -> Coordinate {
+        coordinate(of: agent, pool: "wan", \.identity.isServer)
+    }
 
     private func coordinate(of agent: Agent, pool: String, _ isMember: (Agent) -> Bool) -> Coordinate {
         guard agents.contains(where: { $0 !== agent && isMember($0) }) else { return .origin }
+
         if links.isUniform {
             let quality = links.usual
             return Self.coordinate(NetworkSpace.Place(height: (quality.latency + quality.jitter / 2).seconds))
         }
+
         let known = gossip.coordinates.pools[pool]
         if let known, known.revision == links.revision, known.zones.count == agents.count {
             return known.coordinates[known.zones[agent.number]] ?? .origin
         }
+
         let zones = links.zones(of: agents.map(\.machine))
         // Agents with equal links have equal coordinates, so a few of them are enough.
         var samples: [(zone: Int, agent: Agent)] = []
@@ -28,13 +33,18 @@ extension Cluster {
             counts[zones[member.number], default: 0] += 1
             samples.append((zones[member.number], member))
         }
+
         let distances = samples.map { a in
             samples.map { b in a.agent === b.agent ? 0 : roundTripTime(between: a.agent, and: b.agent) }
         }
         let places = zip(samples, NetworkSpace.places(distances)).map { ($0.zone, Self.coordinate($1)) }
         let coordinates = Dictionary(places) { first, _ in first }
         gossip.coordinates.pools[pool] = CoordinateCache.Pool(
-            revision: links.revision, zones: zones, coordinates: coordinates)
+            revision: links.revision,
+            zones: zones,
+            coordinates: coordinates
+        )
+
         return coordinates[zones[agent.number]] ?? .origin
     }
 
@@ -46,7 +56,11 @@ extension Cluster {
     }
 
     private static func coordinate(_ place: NetworkSpace.Place) -> Coordinate {
-        Coordinate(vector: place.vector, error: settledError, height: max(place.height, Coordinate.minHeight))
+        Coordinate(
+            vector: place.vector,
+            error: settledError,
+            height: max(place.height, Coordinate.minHeight)
+        )
     }
 
     /// The error estimate of a node that has measured a stable network for a while.
@@ -59,10 +73,19 @@ extension Cluster {
         for server in serverAgents {
             let status = server === agent ? .alive : gossip.wan.status(of: server.number, seenBy: agent.number)
             guard status != .none, status != .left else { continue }
-            let coordinate = NodeCoordinate(node: server.identity.nodeName, coordinate: wanCoordinate(of: server))
+
+            let coordinate = NodeCoordinate(
+                node: server.identity.nodeName,
+                coordinate: wanCoordinate(of: server)
+            )
+
             maps[server.identity.datacenter, default: []].append(coordinate)
         }
-        return maps.sorted { $0.key.precedesInBytes($1.key) }.map { DatacenterMap(datacenter: $0, coordinates: $1) }
+
+        return
+            maps
+            .sorted { $0.key.precedesInBytes($1.key) }
+            .map { DatacenterMap(datacenter: $0, coordinates: $1) }
     }
 }
 
@@ -80,7 +103,9 @@ struct DatacenterMap: JSONWritable {
     }
 }
 
-extension Duration { fileprivate var seconds: Double { Double(nanoseconds) / 1e9 } }
+extension Duration {
+    fileprivate var seconds: Double { Double(nanoseconds) / 1e9 }
+}
 
 /// Updates the coordinates in the catalog. The leader writes what `CoordinateUpdates` sends to the log in batches
 /// (`consul agent/consul/coordinate_endpoint.go`).
@@ -93,7 +118,9 @@ extension Cluster {
     func linkQualitiesChanged() {
         guard links.revision != gossip.coordinates.reviewedLinks else { return }
         gossip.coordinates.reviewedLinks = links.revision
-        for agent in agents where links[agent.machine] != .dead { agent.coordinates?.sendLater() }
+        for agent in agents where links[agent.machine] != .dead {
+            agent.coordinates?.sendLater()
+        }
     }
 
     /// Schedules updates from agents whose coordinates are missing in the catalog.
@@ -130,10 +157,16 @@ extension Cluster {
 extension LeaderView {
     /// Accepts a coordinate from an agent or a client. If it is not valid, throws Consul's error.
     func take(_ update: NodeCoordinate) throws(ConsulError) -> Prepared {
-        if agent.configuration.agent.disableCoordinates { throw .internal("Coordinates are disabled") }
+        if agent.configuration.agent.disableCoordinates {
+            throw .internal("Coordinates are disabled")
+        }
+
         let coordinate = update.coordinate
         guard coordinate.isValid else { throw .internal("invalid coordinate") }
-        guard coordinate.vector.count == Coordinate.dimensions else { throw .internal("incompatible coordinate") }
+        guard coordinate.vector.count == Coordinate.dimensions else {
+            throw .internal("incompatible coordinate")
+        }
+
         try authorizer().require(.write, .node(update.node))
         return .perform { cluster, leader, done in
             cluster.gather(update, on: leader)
@@ -146,18 +179,27 @@ extension LeaderView {
 final class CoordinateReview: LeaderDuty {
     private unowned let leader: Leadership
 
-    init(of leader: Leadership) { self.leader = leader }
+    init(of leader: Leadership) {
+        self.leader = leader
+    }
 
-    func begin() { review(nil) }
+    func begin() {
+        review(nil)
+    }
 
     /// - Parameter nodes: the nodes whose coordinates may be lost; nil for all.
-    private func review(_ nodes: [String]?) { leader.cluster.reviewCoordinates(of: nodes, by: leader.agent) }
+    private func review(_ nodes: [String]?) {
+        leader.cluster.reviewCoordinates(of: nodes, by: leader.agent)
+    }
 
     func applied(_ command: Command, _ result: CommandResult) {
         switch command {
-        case .deregister(let command) where command.serviceID.isEmpty && command.checkID.isEmpty: review([command.node])
-        case .coordinates(let updates): review(updates.map(\.node))
-        default: break
+        case .deregister(let command) where command.serviceID.isEmpty && command.checkID.isEmpty:
+            review([command.node])
+        case .coordinates(let updates):
+            review(updates.map(\.node))
+        default:
+            break
         }
     }
 }

@@ -4,36 +4,69 @@
 extension Cluster {
     /// Returns the result of a check on an instance, and the time that it takes. Nil if the check is about something
     /// else. If the instance passes on connections, the check goes to its program, and is no call.
-    func checked(_ request: inout ProbeRequest, by agent: Agent) -> (result: ProbeResult, after: Duration)? {
-        guard !instances.isEmpty, let target = request.instanceTarget,
+    func checked(
+        _ request: inout ProbeRequest,
+        by agent: Agent
+    ) -> (result: ProbeResult, after: Duration)? {
+        guard !instances.isEmpty,
+            let target = request.instanceTarget,
             let instance = instances.instance(at: target.location)
-        else { return nil }
-        let timeout = request.timeout > .zero ? request.timeout : .seconds(10),
-            isThere = instance.location == target.location
+        else {
+            return nil
+        }
+
+        let timeout = request.timeout > .zero ? request.timeout : .seconds(10)
+        let isThere = instance.location == target.location
         let condition = isThere ? links[instance.machine] : .dead
         var time = machines.travelTime(from: agent.machine, to: instance.machine) * 2
         let fail = { (words: String, time: Duration) in
             let front = target.url.map { "Get \(GoQuote.quote($0)): " } ?? ""
             return (ProbeResult(status: .critical, output: front + words), time)
         }
+
         let isCut = !links.passesBothWays(between: agent.machine, and: instance.machine)
         if condition == .running, !isCut, !instance.settings.forward.isEmpty {
             request.pass(from: target.location, to: instance.settings.forward)
             return nil
         }
-        if condition == .dead, !isCut { return fail("dial tcp \(target.location): connect: connection refused", time) }
-        guard let url = target.url else {
-            if isCut || time > timeout { return fail("dial tcp \(target.location): i/o timeout", timeout) }
-            return (ProbeResult(status: .passing, output: "TCP connect \(target.location): Success"), time)
+
+        if condition == .dead, !isCut {
+            return fail("dial tcp \(target.location): connect: connection refused", time)
         }
+
+        guard let url = target.url else {
+            if isCut || time > timeout {
+                return fail("dial tcp \(target.location): i/o timeout", timeout)
+            }
+
+            return (
+                ProbeResult(
+                    status: .passing,
+                    output: "TCP connect \(target.location): Success"
+                ),
+                time
+            )
+        }
+
         time += instance.settings.delay
         if isCut || condition == .frozen || time > timeout {
-            return fail("context deadline exceeded (Client.Timeout exceeded while awaiting headers)", timeout)
+            return fail(
+                "context deadline exceeded (Client.Timeout exceeded while awaiting headers)",
+                timeout
+            )
         }
-        let answer = instance.answer, code = answer.status.code
+
+        let answer = instance.answer
+        let code = answer.status.code
         let status: HealthStatus = code < 300 ? .passing : code == 429 ? .warning : .critical
         let words = "HTTP GET \(url): \(code) \(answer.status.reason ?? "") Output: "
-        return (ProbeResult(status: status, output: words + String(decoding: answer.body, as: UTF8.self)), time)
+        return (
+            ProbeResult(
+                status: status,
+                output: words + String(decoding: answer.body, as: UTF8.self)
+            ),
+            time
+        )
     }
 }
 
@@ -44,9 +77,12 @@ extension ProbeRequest {
         case .http(let probe):
             guard let url = try? ClientURL(parsing: probe.url), url.scheme == "http" else { return nil }
             return (url.dialAddress, probe.url)
-        case .tcp(let address, nil), .h2Ping(let address, _): return (address, nil)
-        case .grpc(let target, _): return (String(target.prefix { $0 != "/" }), nil)
-        default: return nil
+        case .tcp(let address, nil), .h2Ping(let address, _):
+            return (address, nil)
+        case .grpc(let target, _):
+            return (String(target.prefix { $0 != "/" }), nil)
+        default:
+            return nil
         }
     }
 
@@ -55,10 +91,14 @@ extension ProbeRequest {
         case .http(var probe):
             probe.url = probe.url.replacing(location, with: program)
             kind = .http(probe)
-        case .tcp: kind = .tcp(address: program)
-        case .h2Ping(_, let tls): kind = .h2Ping(address: program, tls: tls)
-        case .grpc(let target, let tls): kind = .grpc(target: target.replacing(location, with: program), tls: tls)
-        case .udp, .script: break
+        case .tcp:
+            kind = .tcp(address: program)
+        case .h2Ping(_, let tls):
+            kind = .h2Ping(address: program, tls: tls)
+        case .grpc(let target, let tls):
+            kind = .grpc(target: target.replacing(location, with: program), tls: tls)
+        case .udp, .script:
+            break
         }
     }
 }

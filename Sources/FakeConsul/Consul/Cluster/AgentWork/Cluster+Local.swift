@@ -10,8 +10,10 @@ enum LocalEvent: Sendable {
 /// Carries out the effects of agents' local parts.
 extension Cluster {
     /// Changes an agent's local part, then carries out the resulting effects.
-    @discardableResult func withLocal<Result, Failure>(
-        of agent: Agent, _ body: (inout LocalAgent) throws(Failure) -> Result
+    @discardableResult
+    func withLocal<Result, Failure>(
+        of agent: Agent,
+        _ body: (inout LocalAgent) throws(Failure) -> Result
     ) throws(Failure) -> Result {
         defer { carryOut(agent.local.takeEffects(), of: agent) }
         requests.localWaits.changed(agent.number)
@@ -27,23 +29,33 @@ extension Cluster {
     /// Most restarted agents see a server before their first sync, so it isn't delayed: 18 of 23 real ones.
     func serverCameUp(at agent: Agent, isFirst: Bool) {
         guard serverAgents.contains(where: { $0.isLeader && $0.identity.datacenter == agent.identity.datacenter })
-        else { return }
+        else {
+            return
+        }
+
         let isReady = isFirst && agent.incarnation > 1 && random.gossip.chance(Ratio(4, in: 5))
-        withLocal(of: agent) { isReady ? $0.restartSync(after: .zero, at: now) : $0.serverCameUp(at: now) }
+        withLocal(of: agent) {
+            isReady ? $0.restartSync(after: .zero, at: now) : $0.serverCameUp(at: now)
+        }
     }
 
     private func handle(_ event: LocalEvent, at agent: Agent) {
         switch event {
         case .fact(let fact):
-            if case .timer(let timer) = fact { agent.localTimers[timer] = nil }
+            if case .timer(let timer) = fact {
+                agent.localTimers[timer] = nil
+            }
             withLocal(of: agent) { $0.receive(fact, at: now) }
-        case .wrote(let write, let outcome): withLocal(of: agent) { $0.wrote(write, outcome, at: now) }
-        case .userEvent(let event): receive(event, at: agent)
+        case .wrote(let write, let outcome):
+            withLocal(of: agent) { $0.wrote(write, outcome, at: now) }
+        case .userEvent(let event):
+            receive(event, at: agent)
         }
     }
 
     /// Schedules an event for an agent's local part, by default right after the current event.
-    @discardableResult func schedule(_ event: LocalEvent, to agent: Agent, at time: Instant? = nil) -> EventID {
+    @discardableResult
+    func schedule(_ event: LocalEvent, to agent: Agent, at time: Instant? = nil) -> EventID {
         machines.later((time ?? now) - now, at: agent) { [unowned self] in handle(event, at: agent) }
     }
 
@@ -55,19 +67,27 @@ extension Cluster {
                 agent.localTimers[timer] = machines.setTimer(after: deadline - now, at: agent) { [unowned self] in
                     handle(.fact(.timer(timer)), at: agent)
                 }
-            case .cancel(let timer): cancel(timer, of: agent)
-            case .write(let write): send(write, from: agent)
-            case .readCatalog(let token): readCatalog(from: agent, as: token)
+            case .cancel(let timer):
+                cancel(timer, of: agent)
+            case .write(let write):
+                send(write, from: agent)
+            case .readCatalog(let token):
+                readCatalog(from: agent, as: token)
             case .readAlias(let run, let node, let token, let minIndex):
                 readAlias(run, node: node, as: token, minIndex: minIndex, of: agent)
             case .readServiceConfig(let run, let question, let token, let minIndex):
                 readServiceConfig(run, question, as: token, minIndex: minIndex, of: agent)
-            case .probe(let run, let type): probe(run, type, of: agent)
-            case .cancelProbe(let run): cancelProbe(run, of: agent)
+            case .probe(let run, let type):
+                probe(run, type, of: agent)
+            case .cancelProbe(let run):
+                cancelProbe(run, of: agent)
             case .touch(let service):
                 parked.touch(.local(agent: agent.number, service: nil))
-                if let service { parked.touch(.local(agent: agent.number, service: service)) }
-            case .log(let level, let line): log(level, line, of: agent)
+                if let service {
+                    parked.touch(.local(agent: agent.number, service: service))
+                }
+            case .log(let level, let line):
+                log(level, line, of: agent)
             case .file(let file):
                 agent.disk.carryOut(file)
                 self.effects.append(.file(agent: agent.number, file))
@@ -76,7 +96,9 @@ extension Cluster {
     }
 
     private func cancel(_ timer: LocalTimer, of agent: Agent) {
-        if let id = agent.localTimers.removeValue(forKey: timer) { machines.cancel(id) }
+        if let id = agent.localTimers.removeValue(forKey: timer) {
+            machines.cancel(id)
+        }
     }
 
     private func send(_ write: LocalWrite, from agent: Agent) {
@@ -85,37 +107,54 @@ extension Cluster {
             schedule(.wrote(write, .failed(GoMultiError.text(refusals))), to: agent)
             return
         }
-        self.write(command(for: write, of: agent), from: agent, as: write.token) { [unowned self] result in
+
+        self.write(
+            command(for: write, of: agent),
+            from: agent,
+            as: write.token
+        ) { [unowned self] result in
             schedule(.wrote(write, outcome(result, of: write, from: agent)), to: agent)
         }
     }
 
     /// Returns the outcome of a write, as the local part needs it.
-    private func outcome(_ result: Result<CommandResult, ConsulError>, of write: LocalWrite, from agent: Agent)
-        -> LocalWrite.Outcome
-    {
+    private func outcome(
+        _ result: Result<CommandResult, ConsulError>,
+        of write: LocalWrite,
+        from agent: Agent
+    ) -> LocalWrite.Outcome {
         switch result {
-        case .success(.refused(let message)): return .failed(message)
-        case .success: return .done
-        case .failure(let error) where write.target.isGone(after: error): return .done
+        case .success(.refused(let message)):
+            return .failed(message)
+        case .success:
+            return .done
+        case .failure(let error) where write.target.isGone(after: error):
+            return .done
         case .failure(let error) where error.status == .forbidden:
             let (metric, word) = write.target.blocked
             agent.metrics.count(metric, [word], at: now)
             let accessor = (try? authorizer(for: write.token, at: agent))?.accessorID ?? ""
             return .denied(accessor: accessor == Authorizer.anonymousID ? "anonymous token" : accessor)
-        case .failure(let error): return .failed(error.message)
+        case .failure(let error):
+            return .failed(error.message)
         }
     }
 
     private func command(for write: LocalWrite, of agent: Agent) -> Command {
         switch write.target {
-        case .removedService(let id): return .deregister(DeregisterCommand(node: agent.local.node.name, serviceID: id))
-        case .removedCheck(let id): return .deregister(DeregisterCommand(node: agent.local.node.name, checkID: id))
+        case .removedService(let id):
+            return .deregister(DeregisterCommand(node: agent.local.node.name, serviceID: id))
+        case .removedCheck(let id):
+            return .deregister(DeregisterCommand(node: agent.local.node.name, checkID: id))
         case .node, .service, .check:
             return .register(
                 RegisterCommand(
-                    node: agent.local.node, skipNodeUpdate: write.skipsNodeUpdate, service: write.service,
-                    checks: write.checks))
+                    node: agent.local.node,
+                    skipNodeUpdate: write.skipsNodeUpdate,
+                    service: write.service,
+                    checks: write.checks
+                )
+            )
         }
     }
 }
@@ -150,7 +189,12 @@ extension Cluster {
     /// Reads the agent's own node from the catalog, and passes it to the local part.
     func readCatalog(from agent: Agent, as token: String) {
         let name = agent.local.node.name
-        read(from: agent, as: token, "full sync", maxStale: Self.fullSyncMaxStale) { (read) throws(ConsulError) in
+        read(
+            from: agent,
+            as: token,
+            "full sync",
+            maxStale: Self.fullSyncMaxStale
+        ) { (read) throws(ConsulError) in
             let catalog = read.store.catalog
             let authorizer = try read.authorizer()
             let isVisible = authorizer.allows(.read, .node(name))
@@ -158,7 +202,9 @@ extension Cluster {
             let view = CatalogNodeView(
                 node: isVisible ? catalog.node(named: name)?.value : nil,
                 services: authorizer.visible(services).elements,
-                checks: authorizer.visible(catalog.checks(onNode: name).map(\.value)).elements)
+                checks: authorizer.visible(catalog.checks(onNode: name).map(\.value)).elements
+            )
+
             return (view, 0)
         } completed: { [unowned self] outcome in
             schedule(.fact(.readCatalog(outcome.map { $0.0 })), to: agent)
@@ -180,34 +226,51 @@ extension Cluster {
             let authorizer = try read.authorizer()
             let found = LocalAgent.AliasedNode(
                 checks: authorizer.visible(checks.value.map(\.value)).elements,
-                hasService: Self.aliasFinds(serviceID, onNode: node, in: catalog, authorizer), index: checks.index)
+                hasService: Self.aliasFinds(serviceID, onNode: node, in: catalog, authorizer),
+                index: checks.index
+            )
+
             return (found, checks.index)
         } completed: { [unowned self] outcome in
             // The blocking query timed out without a change.
-            if minIndex > 0, case .success(let (found, index)) = outcome, index <= minIndex,
+            if minIndex > 0,
+                case .success(let (found, index)) = outcome,
+                index <= minIndex,
                 agent.local.runners[run]?.foundAliasedService == found.hasService
             {
                 return readAlias(run, node: node, as: token, minIndex: minIndex, of: agent)
             }
+
             schedule(.fact(.readAlias(run, outcome.map { $0.0 })), to: agent)
         }
     }
 
     /// Returns true if an alias check considers its service to exist. If the node is missing, or the token may not read
     /// it, Consul assumes that the service exists (`checkServiceExistsOnRemoteServer`).
-    private static func aliasFinds(_ id: String, onNode name: String, in catalog: Catalog, _ authorizer: Authorizer)
-        -> Bool
-    {
-        guard let node = catalog.node(nameOrID: name), authorizer.allows(.read, .node(node.name)) else { return true }
+    private static func aliasFinds(
+        _ id: String,
+        onNode name: String,
+        in catalog: Catalog,
+        _ authorizer: Authorizer
+    ) -> Bool {
+        guard let node = catalog.node(nameOrID: name),
+            authorizer.allows(.read, .node(node.name))
+        else {
+            return true
+        }
         guard let service = catalog.service(id, onNode: node.name)?.value.service else { return false }
         return service.id.hasSameBytes(as: id) && service.isVisible(to: authorizer)
     }
 
     /// Returns the central configuration for a new service instance, or nil if no server is available.
     func centralConfig(for service: NodeService, at agent: Agent) -> CentralConfig? {
-        guard agent.local.settings.takesCentralConfig, service.takesCentralConfig,
+        guard agent.local.settings.takesCentralConfig,
+            service.takesCentralConfig,
             let server = agent.server ?? serverToAsk(of: agent)?.server
-        else { return nil }
+        else {
+            return nil
+        }
+
         var watch = WatchSet(isRecording: false)
         let found = try? server.store.serviceConfig(ServiceConfig.Question(for: service), watch: &watch)
         return found.map { CentralConfig(config: $0.config, index: $0.index) }
@@ -215,7 +278,11 @@ extension Cluster {
 
     /// Reads a service's central configuration with a blocking query, and passes the result to the agent's local part.
     func readServiceConfig(
-        _ run: CheckRun, _ question: ServiceConfig.Question, as token: String, minIndex: UInt64, of agent: Agent
+        _ run: CheckRun,
+        _ question: ServiceConfig.Question,
+        as token: String,
+        minIndex: UInt64,
+        of agent: Agent
     ) {
         read(from: agent, as: token, "service config \(run.checkID) \(run.number)", minIndex: minIndex) {
             (read) throws(ConsulError) in
@@ -223,7 +290,9 @@ extension Cluster {
             do throws(FormatError) {
                 let (config, index) = try read.store.serviceConfig(question, watch: &read.watch)
                 return (CentralConfig(config: config, index: index), index)
-            } catch { throw .internal(error.message) }
+            } catch {
+                throw .internal(error.message)
+            }
         } completed: { [unowned self] outcome in
             schedule(.fact(.readServiceConfig(run, outcome.map { $0.0 })), to: agent)
         }
@@ -233,20 +302,29 @@ extension Cluster {
 
     func probe(_ run: CheckRun, _ type: CheckType, of agent: Agent) {
         guard let runner = agent.local.runners[run] else { return }
+
         let settings = agent.configuration
         let ownName = settings.server.serverName.isEmpty ? agent.identity.nodeName : settings.server.serverName
         let agentName = settings.agent.enableAgentTLSForChecks ? ownName : nil
-        let wanted = ProbeRequest(type, kind: runner.kind, outputMaxSize: runner.outputMaxSize, agentName: agentName)
+        let wanted = ProbeRequest(
+            type,
+            kind: runner.kind,
+            outputMaxSize: runner.outputMaxSize,
+            agentName: agentName
+        )
+
         guard var request = wanted else {
             let fact = LocalAgent.Fact.probed(run, status: .critical, output: type.dockerFailure)
             schedule(.fact(fact), to: agent)
             return
         }
+
         if let (result, time) = checked(&request, by: agent) {
             let fact = LocalAgent.Fact.probed(run, status: result.status, output: result.output)
             schedule(.fact(fact), to: agent, at: now + time)
             return
         }
+
         let id = probes.begin(for: Probes.Purpose(agent: agent.number, run: run))
         effects.append(.probe(id, request))
     }
@@ -268,7 +346,11 @@ extension Cluster {
 extension Agent {
     /// Loads the tokens that an earlier process saved, if token persistence is enabled.
     func loadTokens() {
-        guard configuration.acl.enableTokenPersistence, let file = disk.file(AgentTokens.fileName) else { return }
+        guard configuration.acl.enableTokenPersistence,
+            let file = disk.file(AgentTokens.fileName)
+        else {
+            return
+        }
         self.tokens.load(file)
     }
 }
@@ -277,8 +359,12 @@ extension Cluster {
     /// Sets one of an agent's own tokens, and saves it if token persistence is enabled.
     func setToken(_ kind: AgentTokens.Kind, to token: String, of agent: Agent) {
         let isNew = agent.tokens.set(kind, to: token)
-        if isNew, kind == .user || kind == .agent { withLocal(of: agent) { $0.serverCameUp(at: now) } }
+        if isNew, kind == .user || kind == .agent {
+            withLocal(of: agent) { $0.serverCameUp(at: now) }
+        }
+
         guard agent.configuration.acl.enableTokenPersistence else { return }
+
         let file = LocalFile.write(.data, id: AgentTokens.fileName, agent.tokens.file)
         withLocal(of: agent) { $0.emit(.file(file)) }
     }
@@ -294,12 +380,21 @@ extension Cluster {
     func takeBootstrapReset(of agent: Agent, matching wanted: UInt64) -> UInt64? {
         let file = readDataFile?(agent.number, Self.resetFile) ?? agent.disk.file(Self.resetFile)
         guard let file else { return nil }
+
         let digits = file.drop { $0 == UInt8(ascii: " ") }.prefix { $0.isASCIIDigit }
         guard let index = UInt64(String(decoding: digits, as: UTF8.self)) else {
-            log(.error, AgentLog.Line("agent.server.acl", "failed to parse bootstrap reset index path"), of: agent)
+            log(
+                .error,
+                AgentLog.Line("agent.server.acl", "failed to parse bootstrap reset index path"),
+                of: agent
+            )
             return nil
         }
-        if index == wanted { withLocal(of: agent) { $0.emit(.file(.remove(.data, id: Self.resetFile))) } }
+
+        if index == wanted {
+            withLocal(of: agent) { $0.emit(.file(.remove(.data, id: Self.resetFile))) }
+        }
+
         return index
     }
 }

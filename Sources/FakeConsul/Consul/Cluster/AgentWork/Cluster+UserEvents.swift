@@ -8,20 +8,29 @@ extension Cluster {
     func fire(_ event: UserEvent, from server: Server) throws(ConsulError) -> UserEvent {
         var event = event
         guard let agent = agentsByServerID[server.id].map({ agents[$0] }) else { return event }
+
         let datacenter = agent.identity.datacenter
         event.id = random.events.uuid()
         var carried = event
         let time = gossip.eventClocks[datacenter, default: 1]
-        if let refusal = event.sizeRefusal(at: time) { throw .internal("error broadcasting event: " + refusal) }
+
+        if let refusal = event.sizeRefusal(at: time) {
+            throw .internal("error broadcasting event: " + refusal)
+        }
+
         carried.lamportTime = time
         gossip.eventClocks[datacenter] = time + 1
         let reached = gossipReach(of: agent)
-        keepForUnreached(from: agent, reached: reached) { [unowned self, carried] in receive(carried, at: $0) }
+        keepForUnreached(from: agent, reached: reached) { [unowned self, carried] in
+            receive(carried, at: $0)
+        }
+
         for other in reached {
             let delay = other === agent ? Duration.zero : GossipDelay.message.draw(&random.gossip)
             schedule(.userEvent(carried), to: other, at: now + delay)
             gossip.eventsArriveBy = max(gossip.eventsArriveBy, now + delay)
         }
+
         return event
     }
 
@@ -29,20 +38,34 @@ extension Cluster {
     /// exchange their state with a member that has it (serf's `MergeRemoteState`).
     func keepForUnreached(from sender: Agent, reached: [Agent], deliver: @escaping (Agent) -> Void) {
         guard reached.count < agents.count else { return }
+
         let event = GossipEvent(deliver: deliver)
-        for agent in reached { event.addHolder(agent) }
+        for agent in reached {
+            event.addHolder(agent)
+        }
+
         let reachedNumbers = Set(reached.map(\.number))
         for agent in agents where !reachedNumbers.contains(agent.number) {
-            guard agent.identity.datacenter == sender.identity.datacenter, links[agent.machine] != .dead,
+            guard agent.identity.datacenter == sender.identity.datacenter,
+                links[agent.machine] != .dead,
                 memberStatus(of: sender, seenBy: agent) != .none
-            else { continue }
-            if agent.missedEvents.count == GossipEvent.bufferSize { agent.missedEvents.removeFirst() }
+            else {
+                continue
+            }
+
+            if agent.missedEvents.count == GossipEvent.bufferSize {
+                agent.missedEvents.removeFirst()
+            }
+
             agent.missedEvents.append(event)
             guard agent.missedEvents.count == 1 else { continue }
+
             // A frozen agent finds the event in its socket, or else its regular exchange is overdue.
             let isFrozen = links[agent.machine] == .frozen
             exchangeEvents(
-                at: agent, after: isFrozen ? .zero : random.gossip.duration(upTo: exchangeInterval(of: agent)))
+                at: agent,
+                after: isFrozen ? .zero : random.gossip.duration(upTo: exchangeInterval(of: agent))
+            )
         }
     }
 
@@ -63,8 +86,11 @@ extension Cluster {
                     remaining.append(event)
                 }
             }
+
             agent.missedEvents = remaining
-            if !remaining.isEmpty { exchangeEvents(at: agent, after: exchangeInterval(of: agent)) }
+            if !remaining.isEmpty {
+                exchangeEvents(at: agent, after: exchangeInterval(of: agent))
+            }
         }
     }
 
@@ -84,8 +110,14 @@ extension Cluster {
     /// Handles an event that gossip has delivered to an agent.
     func receive(_ event: UserEvent, at agent: Agent) {
         countEvent("consul:event:" + event.name, at: agent)
-        guard event.isFor(node: agent.identity.nodeName, services: agent.local.state.allServices) else { return }
-        if event.name == "_rexec", let work = agent.remoteExec { return work.begin(event) }
+        guard event.isFor(node: agent.identity.nodeName, services: agent.local.state.allServices) else {
+            return
+        }
+
+        if event.name == "_rexec", let work = agent.remoteExec {
+            return work.begin(event)
+        }
+
         let values: KeyValuePairs = ["event_name": event.name, "event_id": event.id]
         log(.debug, AgentLog.Line("agent", "new event", values), of: agent)
         agent.events.append(event)

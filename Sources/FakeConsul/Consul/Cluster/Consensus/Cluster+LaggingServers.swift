@@ -6,31 +6,52 @@ extension Cluster {
     ///
     /// - Returns: false if the entries must be applied now.
     func holdBack(_ range: ClosedRange<LogIndex>, on agent: Agent, _ server: Server) -> Bool {
-        guard agent.faults.lags || now < server.replayEnd || !server.backlog.isEmpty, !server.raft.isLeader else {
+        guard agent.faults.lags || now < server.replayEnd || !server.backlog.isEmpty,
+            !server.raft.isLeader
+        else {
             return false
         }
+
         server.backlog.append(upTo: range.upperBound, at: now)
-        later(max(agent.faults.lagTime, server.replayEnd > now ? server.replayEnd - now : .zero), at: agent) {
-            [unowned self] in releaseBacklog(of: agent)
-        }
+        later(
+            max(
+                agent.faults.lagTime,
+                server.replayEnd > now ? server.replayEnd - now : .zero
+            ),
+            at: agent
+        ) { [unowned self] in releaseBacklog(of: agent) }
+
         return true
     }
 
     /// Applies entries that were held back for long enough. If the server no longer lags, or leads, applies all.
     func releaseBacklog(of agent: Agent) {
-        guard let server = agent.server, !server.backlog.isEmpty, links[agent.machine] == .running else { return }
-        if now < server.replayEnd, !server.raft.isLeader { return }
+        guard let server = agent.server,
+            !server.backlog.isEmpty,
+            links[agent.machine] == .running
+        else {
+            return
+        }
+
+        if now < server.replayEnd, !server.raft.isLeader {
+            return
+        }
+
         var due = server.backlog.last
         if agent.faults.lags, !server.raft.isLeader {
             due = server.backlog.index(committedBefore: now - agent.faults.lagTime)
             let behind = LogIndex(agent.faults.lagEntries)
             due = min(due, server.raft.commitIndex > behind ? server.raft.commitIndex - behind : 0)
         }
+
         if due > server.lastApplied {
             var tell: [() -> Void] = []
             applyNow((server.lastApplied + 1)...due, on: agent, server, &tell)
-            for tell in tell { tell() }
+            for tell in tell {
+                tell()
+            }
         }
+
         server.backlog.applied(upTo: server.lastApplied)
     }
 }

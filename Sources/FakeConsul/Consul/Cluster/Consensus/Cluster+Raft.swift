@@ -11,21 +11,38 @@ extension Cluster {
     }
 
     /// Puts a command in the leader's log. `proceed` gets its result when the leader has applied it, or an error.
-    func propose(_ command: Command, on leader: Agent, then proceed: @escaping Completion<CommandResult>) {
+    func propose(
+        _ command: Command,
+        on leader: Agent,
+        then proceed: @escaping Completion<CommandResult>
+    ) {
         guard let server = leader.server else { return proceed(.failure(.noKnownServers)) }
-        if server.disk.isWriting { return postpone(command, on: leader, server, then: proceed) }
+
+        if server.disk.isWriting {
+            return postpone(command, on: leader, server, then: proceed)
+        }
+
         var refusal: RaftError?
         tell(leader) { raft in
             raft.clockError = clock(of: leader) - now
-            do throws(RaftError) { awaitCommit(of: try raft.propose(command), by: leader, server, then: proceed) } catch
-            { refusal = error }
+            do throws(RaftError) {
+                awaitCommit(of: try raft.propose(command), by: leader, server, then: proceed)
+            } catch {
+                refusal = error
+            }
         }
-        if let refusal { proceed(.failure(.internal(command.failurePrefix + refusal.message))) }
+
+        if let refusal {
+            proceed(.failure(.internal(command.failurePrefix + refusal.message)))
+        }
     }
 
     /// Calls `proceed` when the leader has applied a new entry.
     func awaitCommit(
-        of index: LogIndex, by leader: Agent, _ server: Server, then proceed: @escaping Completion<CommandResult>
+        of index: LogIndex,
+        by leader: Agent,
+        _ server: Server,
+        then proceed: @escaping Completion<CommandResult>
     ) {
         let startedAt = now
         leader.metrics.count(.raftApply, at: now)
@@ -38,23 +55,38 @@ extension Cluster {
     /// Confirms with a quorum that a server is still the leader, then calls `proceed`.
     func verifyLeader(_ leader: Agent, then proceed: @escaping Completion<Void>) {
         guard let server = leader.server else { return proceed(.failure(.noKnownServers)) }
+
         onMainThread(of: server) { [unowned self] in
             leader.metrics.count(.raftVerifyLeader, at: now)
             server.raft.now = now
-            do throws(RaftError) { server.verifications[try server.raft.verifyLeader()] = proceed } catch {
+
+            do throws(RaftError) {
+                server.verifications[try server.raft.verifyLeader()] = proceed
+            } catch {
                 return proceed(.failure(.internal(error.message)))
             }
+
             carryOutEffects(of: leader, server)
         }
     }
 
     /// Transfers leadership. Calls `proceed` with nil once the target has been told to take over or leadership is gone,
     /// and otherwise with an error.
-    func transferLeadership(from leader: Agent, to target: ServerID?, then proceed: @escaping (RaftError?) -> Void) {
+    func transferLeadership(
+        from leader: Agent,
+        to target: ServerID?,
+        then proceed: @escaping (RaftError?) -> Void
+    ) {
         guard let server = leader.server else { return proceed(.notLeader) }
+
         onMainThread(of: server) { [unowned self] in
             server.raft.now = now
-            do throws(RaftError) { try server.raft.transferLeadership(to: target) } catch { return proceed(error) }
+            do throws(RaftError) {
+                try server.raft.transferLeadership(to: target)
+            } catch {
+                return proceed(error)
+            }
+
             server.transfers.append(proceed)
             carryOutEffects(of: leader, server)
         }
@@ -63,6 +95,7 @@ extension Cluster {
     private func carryOutEffects(of agent: Agent, _ server: Server) {
         var effects = server.raft.effects.takeAll()
         carryOut(effects, of: agent, server)
+
         // The node gets the array's memory back.
         effects.removeAll(keepingCapacity: true)
         if effects.capacity > server.raft.effects.capacity, server.raft.effects.isEmpty {
@@ -75,20 +108,31 @@ extension Cluster {
         var tell: [() -> Void] = []
         effects: for (index, effect) in effects.enumerated() {
             switch effect {
-            case .setTimer(let timer, let deadline): setTimer(timer, at: deadline, of: agent, server)
+            case .setTimer(let timer, let deadline):
+                setTimer(timer, at: deadline, of: agent, server)
             case .cancelTimer(let timer):
-                if let event = server.timers.removeValue(forKey: timer) { machines.cancel(event) }
-            case .apply(let range): if !holdBack(range, on: agent, server) { applyNow(range, on: agent, server, &tell) }
-            case .failProposals(let range, let error): fail(range, with: error, on: server, &tell)
+                if let event = server.timers.removeValue(forKey: timer) {
+                    machines.cancel(event)
+                }
+            case .apply(let range):
+                if !holdBack(range, on: agent, server) {
+                    applyNow(range, on: agent, server, &tell)
+                }
+            case .failProposals(let range, let error):
+                fail(range, with: error, on: server, &tell)
             case .leaderVerified(let id):
-                if let proceed = server.verifications.removeValue(forKey: id) { tell.append { proceed(.success(())) } }
+                if let proceed = server.verifications.removeValue(forKey: id) {
+                    tell.append { proceed(.success(())) }
+                }
             case .leaderNotVerified(let id, let error):
                 guard let proceed = server.verifications.removeValue(forKey: id) else { continue }
                 tell.append { proceed(.failure(.internal(error.message))) }
             case .became(let role, let term):
                 note(.became(agent: agent.number, role, term: term))
                 logRole(role, term: term, of: agent, server)
-                if role == .leader { releaseBacklog(of: agent) }
+                if role == .leader {
+                    releaseBacklog(of: agent)
+                }
                 tell.append { [unowned self] in reactions.changedRole(self)(agent, server, role) }
             case .leaderChanged(let leader):
                 note(.followed(agent: agent.number, leader: leader.flatMap { agentsByServerID[$0] }))
@@ -98,23 +142,35 @@ extension Cluster {
             case .leadershipTransferEnded(let error):
                 let waiting = server.transfers
                 server.transfers = []
-                for proceed in waiting { tell.append { proceed(error) } }
+                for proceed in waiting {
+                    tell.append { proceed(error) }
+                }
             case .persistVote, .persistEntries, .truncate, .persistSnapshot:
                 keep(effect, of: agent, server)
                 countStorage(of: effect, on: agent)
                 let isSlow = agent.faults.diskLatency > .zero
-                if isSlow, waitForDisk(effect, then: effects[(index + 1)...], of: agent, server) { break effects }
+                if isSlow, waitForDisk(effect, then: effects[(index + 1)...], of: agent, server) {
+                    break effects
+                }
             case .restore(let mark):
                 tell.append(reactions.replacesState(self)(agent))
                 restore(server, mark)
                 parked.changed(server: agent.number)
                 note(.restored(agent: agent.number, index: mark.index))
-            case .send(let message, let target): send(message, to: target, from: agent, server)
-            case .endRest(let other): endRest(with: other, of: server)
+            case .send(let message, let target):
+                send(message, to: target, from: agent, server)
+            case .endRest(let other):
+                endRest(with: other, of: server)
             }
         }
-        for tell in tell { tell() }
-        if server.raft.wantsSnapshot { planSnapshot(agent, server) }
+
+        for tell in tell {
+            tell()
+        }
+
+        if server.raft.wantsSnapshot {
+            planSnapshot(agent, server)
+        }
     }
 
     // MARK: Timers
@@ -123,27 +179,39 @@ extension Cluster {
         let event = machines.setTimer(at: deadline, on: agent.machine) { [unowned self] in
             raftTimerFired(timer, of: agent)
         }
-        if let old = server.timers.updateValue(event, forKey: timer) { machines.cancel(old) }
+        if let old = server.timers.updateValue(event, forKey: timer) {
+            machines.cancel(old)
+        }
     }
 
     private func raftTimerFired(_ timer: RaftTimer, of agent: Agent) {
         guard let server = agent.server else { return }
+
         server.timers[timer] = nil
         if case .heartbeat(let follower) = timer {
-            if rest(agent, with: follower) { return }
+            if rest(agent, with: follower) {
+                return
+            }
         } else if server.disk.isWriting {
             return onMainThread(of: server) { [unowned self] in tell(agent) { $0.timerFired(timer) } }
         }
+
         tell(agent) { $0.timerFired(timer) }
     }
 
     // MARK: Entries
 
-    func applyNow(_ range: ClosedRange<LogIndex>, on agent: Agent, _ server: Server, _ tell: inout [() -> Void]) {
+    func applyNow(
+        _ range: ClosedRange<LogIndex>,
+        on agent: Agent,
+        _ server: Server,
+        _ tell: inout [() -> Void]
+    ) {
         for index in range {
             guard let entry = server.raft.log[index] else {
                 preconditionFailure("the log of \(agent.number) lacks \(index)")
             }
+
             var result = CommandResult.done
             if case .command(let command) = entry.kind {
                 server.sampleOverview(at: now)
@@ -151,12 +219,17 @@ extension Cluster {
                 result = apply(command, of: entry, server)
                 parked.changed(server: agent.number)
                 count(command, index: index, on: agent, server)
+
                 if server.leadership != nil {
                     journal.reached(index, in: agent.identity.datacenter, now: now)
                     reactions.applied(self)(command, result, agent, server)
                 }
             }
-            if case .configuration = entry.kind, server.isLeader { countPeers(of: server) }
+
+            if case .configuration = entry.kind, server.isLeader {
+                countPeers(of: server)
+            }
+
             server.lastApplied = index
             note(.applied(agent: agent.number, index: index, term: entry.term))
             guard let proceed = server.proposals.removeValue(forKey: index) else { continue }
@@ -166,27 +239,50 @@ extension Cluster {
 
     /// Applies an entry to a server's state. Equal logs give equal states, so the first server of a Raft group computes
     /// the new state, and the others take it over.
-    private func apply(_ command: Command, of entry: LogEntry<Command>, _ server: Server) -> CommandResult {
-        let (store, index, time, group) = (server.store, entry.index, entry.proposedAt, server.raft.membership.latest)
-        guard store.isOriginal, group.servers.count > 1 else { return store.apply(command, index: index, at: time) }
-        if let known = applied.step(at: index, term: entry.term, in: group), known.release == store.release {
+    private func apply(
+        _ command: Command,
+        of entry: LogEntry<Command>,
+        _ server: Server
+    ) -> CommandResult {
+        let store = server.store
+        let index = entry.index
+        let time = entry.proposedAt
+        let group = server.raft.membership.latest
+        guard store.isOriginal,
+            group.servers.count > 1
+        else {
+            return store.apply(command, index: index, at: time)
+        }
+
+        if let known = applied.step(at: index, term: entry.term, in: group),
+            known.release == store.release
+        {
             return store.adopt(known, index: index, at: time)
         }
+
         // A kept state makes the next write copy what it changes. In a burst, only the last ones would be of use.
         let isInBurst = server.raft.log.lastIndex - index >= AppliedSteps.capacity
-        if isInBurst { return store.apply(command, index: index, at: time) }
+        if isInBurst {
+            return store.apply(command, index: index, at: time)
+        }
+
         let step = StateStore.Step(applying: command, index: index, at: time, to: store)
         applied.add((server.id, index, entry.term, step))
         return step.result
     }
 
     private func fail(
-        _ range: ClosedRange<LogIndex>, with error: RaftError, on server: Server, _ tell: inout [() -> Void]
+        _ range: ClosedRange<LogIndex>,
+        with error: RaftError,
+        on server: Server,
+        _ tell: inout [() -> Void]
     ) {
         for index in server.proposals.keys.filter({ range.contains($0) }).sorted() {
             guard let proceed = server.proposals.removeValue(forKey: index) else { continue }
             var prefix = "raft apply failed: "
-            if case .command(let command)? = server.raft.log[index]?.kind { prefix = command.failurePrefix }
+            if case .command(let command)? = server.raft.log[index]?.kind {
+                prefix = command.failurePrefix
+            }
             tell.append { proceed(.failure(.internal(prefix + error.message))) }
         }
     }
@@ -194,18 +290,33 @@ extension Cluster {
     /// Takes a snapshot when the server next looks at its log (`raft_snapshot_interval`).
     private func planSnapshot(_ agent: Agent, _ server: Server) {
         let interval = server.raft.timings.snapshotInterval
-        if interval == .zero || server.raft.needsSnapshot { return _ = compact(agent, server) }
-        if let due = server.snapshotAt, due >= now { return }
+        if interval == .zero || server.raft.needsSnapshot {
+            return _ = compact(agent, server)
+        }
+        if let due = server.snapshotAt, due >= now {
+            return
+        }
+
         server.snapshotAt = now + interval
-        later(interval, at: agent) { [unowned self] in if server.raft.wantsSnapshot { compact(agent, server) } }
+        later(interval, at: agent) { [unowned self] in
+            if server.raft.wantsSnapshot {
+                compact(agent, server)
+            }
+        }
     }
 
     /// Takes a snapshot, and shortens the log. Returns false if there is nothing new.
-    @discardableResult func compact(_ agent: Agent, _ server: Server) -> Bool {
+    @discardableResult
+    func compact(_ agent: Agent, _ server: Server) -> Bool {
         guard (try? server.raft.compact(upTo: server.lastApplied)) != nil else { return false }
+
         server.snapshotState = server.store.snapshot
         countSnapshot(of: agent)
-        for effect in server.raft.effects.takeAll() { keep(effect, of: agent, server) }
+
+        for effect in server.raft.effects.takeAll() {
+            keep(effect, of: agent, server)
+        }
+
         return true
     }
 }
@@ -214,12 +325,15 @@ extension Command {
     /// The text before Raft's error if the command was not committed (`consul agent/consul/*_endpoint.go`).
     var failurePrefix: String {
         switch self {
-        case .kv, .transaction, .autopilot, .preparedQuery: "raft apply failed: "
-        case .session: "apply failed: "
+        case .kv, .transaction, .autopilot, .preparedQuery:
+            "raft apply failed: "
+        case .session:
+            "apply failed: "
         case .register, .deregister, .coordinates, .federation, .configEntry, .connect, .peering, .intention,
             .manualVIPs:
             ""
-        case .acl(let command): command.failurePrefix
+        case .acl(let command):
+            command.failurePrefix
         }
     }
 }
@@ -230,32 +344,53 @@ extension Cluster {
     private static let pause = Duration.milliseconds(20)
 
     /// Removes a server. Calls `proceed` when the change is committed, or with an error.
-    func removeFromGroup(_ id: ServerID, by leader: Agent, then proceed: @escaping (ConsulError?) -> Void = { _ in }) {
+    func removeFromGroup(
+        _ id: ServerID,
+        by leader: Agent,
+        then proceed: @escaping (ConsulError?) -> Void = { _ in }
+    ) {
         changeGroup(.remove(id), by: leader, then: proceed) { $0.contains(id) }
     }
 
     /// Changes the group once no other change is in progress, if the change is still needed by then.
     func changeGroup(
-        _ change: MembershipChange, by leader: Agent, then proceed: @escaping (ConsulError?) -> Void = { _ in },
+        _ change: MembershipChange,
+        by leader: Agent,
+        then proceed: @escaping (ConsulError?) -> Void = { _ in },
         if isNeeded: @escaping (RaftConfiguration) -> Bool
     ) {
         guard let server = leader.server, server.leadership != nil else {
             return proceed(.internal(RaftError.notLeader.message))
         }
+
         let retry = { [unowned self] in changeGroup(change, by: leader, then: proceed, if: isNeeded) }
-        if server.disk.isWriting { return server.disk.tasks.append(retry) }
+        if server.disk.isWriting {
+            return server.disk.tasks.append(retry)
+        }
+
         guard isNeeded(server.raft.membership.latest) else { return proceed(nil) }
         guard server.raft.canChangeMembership else { return later(Self.pause, at: leader, retry) }
+
         var refusal: RaftError?
         tell(leader) { raft in
             do throws(RaftError) {
                 let index = try raft.changeMembership(change)
                 server.proposals[index] = { outcome in
-                    if case .failure(let error) = outcome { proceed(error) } else { proceed(nil) }
+                    if case .failure(let error) = outcome {
+                        proceed(error)
+                    } else {
+                        proceed(nil)
+                    }
                 }
-            } catch { refusal = error }
+            } catch {
+                refusal = error
+            }
         }
-        if let refusal { proceed(.internal(refusal.message)) }
+
+        if let refusal {
+            proceed(.internal(refusal.message))
+        }
+
         server.leadership?.forEachDuty { $0.groupChanged() }
     }
 
@@ -269,13 +404,22 @@ extension Cluster {
 
     func keep(_ effect: RaftEffect<Command>, of agent: Agent, _ server: Server) {
         guard server.isDurable else { return }
+
         switch effect {
-        case .persistVote(let term, let votedFor): keep(.vote(term: term, votedFor: votedFor), of: agent)
+        case .persistVote(let term, let votedFor):
+            keep(.vote(term: term, votedFor: votedFor), of: agent)
         case .persistEntries(let range):
-            for index in range { if let entry = server.raft.log[index] { keep(.entry(entry), of: agent) } }
-        case .truncate(let index): keep(.truncate(from: index), of: agent)
-        case .persistSnapshot(let mark): keepSnapshot(mark, of: agent, server)
-        default: break
+            for index in range {
+                if let entry = server.raft.log[index] {
+                    keep(.entry(entry), of: agent)
+                }
+            }
+        case .truncate(let index):
+            keep(.truncate(from: index), of: agent)
+        case .persistSnapshot(let mark):
+            keepSnapshot(mark, of: agent, server)
+        default:
+            break
         }
     }
 
@@ -288,7 +432,12 @@ extension Cluster {
     private func keepSnapshot(_ mark: SnapshotMark, of agent: Agent, _ server: Server) {
         let snapshot = DurableSnapshot(mark: mark, state: server.incoming ?? server.store.snapshot)
         let records = server.raft.durable.records(after: mark.index)
-        effects.append(.keep(agent: agent.number, .replace(snapshot: snapshot.binaryForm, records: records)))
+        effects.append(
+            .keep(
+                agent: agent.number,
+                .replace(snapshot: snapshot.binaryForm, records: records)
+            )
+        )
     }
 
     func restore(_ server: Server, _ mark: SnapshotMark) {
@@ -301,5 +450,9 @@ extension Cluster {
     }
 
     /// Empties the caches of written answers, because an index may now stand for another state.
-    func forgetBodies() { for agent in agents { agent.bodies = BodyCache() } }
+    func forgetBodies() {
+        for agent in agents {
+            agent.bodies = BodyCache()
+        }
+    }
 }

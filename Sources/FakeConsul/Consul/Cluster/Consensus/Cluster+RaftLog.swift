@@ -6,18 +6,27 @@ extension Cluster {
         let membership = server.raft.membership
         let servers = membership.latest.servers.map(\.goText).joined(separator: " ")
         logRaft(
-            .info, "initial configuration", ["index": String(membership.latestIndex), "servers": "[\(servers)]"],
-            of: agent)
+            .info,
+            "initial configuration",
+            ["index": String(membership.latestIndex), "servers": "[\(servers)]"],
+            of: agent
+        )
+
         logRole(.follower, term: server.raft.term, of: agent, server)
     }
 
     func logRole(_ role: RaftRole, term: Term, of agent: Agent, _ server: Server) {
         guard agent.configuration.isObserved else { return }
+
         let node = "Node at \(agent.identity.serverAddress) [\(role.name)]"
         switch role {
         case .follower:
             logRaft(
-                .info, "entering follower state", ["follower": node, "leader-address": "", "leader-id": ""], of: agent)
+                .info,
+                "entering follower state",
+                ["follower": node, "leader-address": "", "leader-id": ""],
+                of: agent
+            )
         case .candidate:
             if server.countedRole == .candidate {
                 logRaft(.warn, "Election timeout reached, restarting election", of: agent)
@@ -25,9 +34,13 @@ extension Cluster {
                 let leader = server.lastLeader
                 let address = server.raft.membership.latest.servers.first { $0.id == leader }?.address
                 logRaft(
-                    .warn, "heartbeat timeout reached, starting election",
-                    ["last-leader-addr": address ?? "", "last-leader-id": leader?.name ?? ""], of: agent)
+                    .warn,
+                    "heartbeat timeout reached, starting election",
+                    ["last-leader-addr": address ?? "", "last-leader-id": leader?.name ?? ""],
+                    of: agent
+                )
             }
+
             logRaft(.info, "entering candidate state", ["node": node, "term": String(term)], of: agent)
         case .leader:
             let votes = String(server.raft.membership.latest.quorum)
@@ -37,7 +50,10 @@ extension Cluster {
     }
 
     private func logRaft(
-        _ level: LogLevel, _ message: String, _ values: KeyValuePairs<String, String> = [:], of agent: Agent
+        _ level: LogLevel,
+        _ message: String,
+        _ values: KeyValuePairs<String, String> = [:],
+        of agent: Agent
     ) {
         var line = AgentLog.Line("agent.server.raft", message, values)
         line.hasBareValues = true
@@ -52,11 +68,15 @@ extension Cluster {
     }
 
     func countRole(_ role: RaftRole, of agent: Agent, _ server: Server) {
-        let others = server.raft.membership.latest.servers.compactMap { agentsByServerID[$0.id] }.map { agents[$0] }
+        let others = server.raft.membership.latest.servers
+            .compactMap { agentsByServerID[$0.id] }
+            .map { agents[$0] }
             .filter { $0 !== agent && isHeard($0, by: agent) }
+
         let earlier = server.countedRole
         noteRole(role, of: agent, server, at: now)
         agent.metrics.set(.leadingOthers, role == .leader && !others.isEmpty, at: now)
+
         switch role {
         case .leader:
             agent.metrics.count(.raftStateLeader, at: now)
@@ -70,11 +90,17 @@ extension Cluster {
             if earlier == .follower && !server.raft.isTransferCandidate {
                 agent.metrics.count(.raftHeartbeatTimeout, at: now)
             }
+
             if !others.isEmpty {
                 agent.metrics.measure(.raftElectSelf, since: now, at: now)
-                if server.raft.preVote == .asks { agent.metrics.measure(.raftPreElectSelf, since: now, at: now) }
+                if server.raft.preVote == .asks {
+                    agent.metrics.measure(.raftPreElectSelf, since: now, at: now)
+                }
             }
-            for other in others { other.metrics.measure(.raftRequestVote, since: now, at: now) }
+
+            for other in others {
+                other.metrics.measure(.raftRequestVote, since: now, at: now)
+            }
         case .follower:
             agent.metrics.count(.raftStateFollower, at: now)
             // A leader that a later term deposed has no vote for itself in that term. Otherwise, its lease timed out.
@@ -90,7 +116,9 @@ extension Cluster {
         agent.metrics.count(.walStatistics, ["stable_sets"], by: votedFor == nil ? 1 : 3, at: now)
     }
 
-    func countPeers(of server: Server) { server.raftPeers = (server.raft.membership.latest.servers.count, now) }
+    func countPeers(of server: Server) {
+        server.raftPeers = (server.raft.membership.latest.servers.count, now)
+    }
 
     /// Measures the time from a proposal until its entry is applied.
     func countCommit(by leader: Agent, since start: Instant) {
@@ -102,12 +130,16 @@ extension Cluster {
 
     func count(_ command: Command, index: LogIndex, on agent: Agent, _ server: Server) {
         guard agent.configuration.isObserved else { return }
+
         agent.metrics.measure(.raftFSMApply, since: now, at: now)
         if !server.isLeader {
             agent.metrics.measure(.raftAppendEntriesStore, since: now - agent.faults.diskLatency, at: now)
             agent.metrics.measure(.raftAppendEntriesProcess, since: now, at: now)
         }
-        for key in command.metrics(at: index, in: server.store) { agent.metrics.measure(key, since: now, at: now) }
+
+        for key in command.metrics(at: index, in: server.store) {
+            agent.metrics.measure(key, since: now, at: now)
+        }
     }
 
     func countSnapshot(of agent: Agent) {
@@ -115,6 +147,9 @@ extension Cluster {
             .raftTakeSnapshot, .raftFSMSnapshot, .raftSnapshotCreate, .raftSnapshotPersist, .fsmPersist,
             .raftCompactLogs,
         ]
-        for metric in steps { agent.metrics.measure(metric, since: now, at: now) }
+
+        for metric in steps {
+            agent.metrics.measure(metric, since: now, at: now)
+        }
     }
 }

@@ -5,33 +5,62 @@ extension Cluster {
     /// Sends a message. The sender finds out that a connection was refused, but not that a message was lost.
     func send(_ message: RaftMessage<Command>, to id: ServerID, from agent: Agent, _ server: Server) {
         guard let number = agentsByServerID[id] else { return }
+
         let target = agents[number]
         // A new TCP connection needs both directions. Entries that are already under way can still arrive.
-        if message.opensConnection, !links.passes(from: target.machine, to: agent.machine) { return }
-        if links[target.machine] == .frozen { return send(message, toFrozen: target, from: agent, server) }
+        if message.opensConnection, !links.passes(from: target.machine, to: agent.machine) {
+            return
+        }
+        if links[target.machine] == .frozen {
+            return send(message, toFrozen: target, from: agent, server)
+        }
+
         switch links.outcome(from: agent.machine, to: target.machine, using: &machines.random) {
-        case .lost: break
+        case .lost:
+            break
         case .refused:
             let words =
                 "dial tcp \(agent.identity.address.withPort(0))->\(target.identity.serverAddress): "
                 + "connect: connection refused"
-            later(links.quality(from: agent.machine, to: target.machine).latency * 2, at: agent) { [unowned self] in
+            later(
+                links.quality(from: agent.machine, to: target.machine).latency * 2,
+                at: agent
+            ) { [unowned self] in
                 tell(agent) { $0.sendFailed(message, to: id, reason: words) }
             }
         case .delivered(let delay):
             // The state goes along with the message. An optional one would make every message as large as a state.
             let snapshot: [StateSnapshot] =
-                if case .installSnapshot = message, let state = server.snapshotState { [state] } else { [] }
-            let (source, incarnation) = (server.id, target.incarnation)
+                if case .installSnapshot = message, let state = server.snapshotState {
+                    [state]
+                } else {
+                    []
+                }
+
+            let source = server.id
+            let incarnation = target.incarnation
             let take = { [unowned self] in
                 guard target.incarnation == incarnation, let receiver = target.server else { return }
-                for state in snapshot { receiver.incoming = state }
+
+                for state in snapshot {
+                    receiver.incoming = state
+                }
+
                 tell(target) { $0.receive(message, from: source) }
-                if receiver.incoming != nil { receiver.incoming = nil }
+                if receiver.incoming != nil {
+                    receiver.incoming = nil
+                }
             }
+
             let arrived =
                 target.faults.diskLatency == .zero
-                ? take : { [unowned self] in if !postpone(message, at: target, take) { take() } }
+                ? take
+                : { [unowned self] in
+                    if !postpone(message, at: target, take) {
+                        take()
+                    }
+                }
+
             // Clients only wait for heartbeats that confirm the leader for a consistent read.
             let confirmsLeader = server.raft.isVerifying || target.server?.raft.isVerifying == true
             if message.isHeartbeat, !confirmsLeader {
@@ -49,10 +78,19 @@ extension Cluster {
     private static let acceptDelay: Range<Duration> = .milliseconds(60)..<(.milliseconds(100))
 
     /// Sends a message to a frozen server. Its kernel receives the message, and the server reads it when it resumes.
-    private func send(_ message: RaftMessage<Command>, toFrozen target: Agent, from agent: Agent, _ server: Server) {
-        guard links[agent.machine] == .running, links.passes(from: agent.machine, to: target.machine),
+    private func send(
+        _ message: RaftMessage<Command>,
+        toFrozen target: Agent,
+        from agent: Agent,
+        _ server: Server
+    ) {
+        guard links[agent.machine] == .running,
+            links.passes(from: agent.machine, to: target.machine),
             let receiver = target.server
-        else { return }
+        else {
+            return
+        }
+
         let source = server.id
         let arrival = now + machines.travelTime(from: agent.machine, to: target.machine)
         machines.schedule(at: arrival) { [unowned self] in
@@ -68,7 +106,12 @@ extension Cluster {
         let delay = machines.random.duration(in: Self.acceptDelay)
         for (message, source) in server.unreadMessages.takeAll() {
             let take = { [unowned self] in tell(agent) { $0.receive(message, from: source) } }
-            let read = { [unowned self] in if !postpone(message, at: agent, take) { take() } }
+            let read = { [unowned self] in
+                if !postpone(message, at: agent, take) {
+                    take()
+                }
+            }
+
             if case .appendEntries = message, source != server.lastLeader {
                 later(delay, at: agent, read)
             } else {
@@ -81,15 +124,30 @@ extension Cluster {
     /// term, which is written, too.
     ///
     /// - Returns: false if the receiver can take it now.
-    private func postpone(_ message: RaftMessage<Command>, at agent: Agent, _ take: @escaping () -> Void) -> Bool {
+    private func postpone(
+        _ message: RaftMessage<Command>,
+        at agent: Agent,
+        _ take: @escaping () -> Void
+    ) -> Bool {
         guard let server = agent.server, server.disk.isWriting else { return false }
+
         switch message {
         case .appendEntries(let request) where request.isHeartbeat:
-            if request.term == server.raft.term, server.raft.role == .follower { return false }
-        case .appendReply(let reply) where reply.isHeartbeat: if reply.term <= server.raft.term { return false }
-        default: break
+            if request.term == server.raft.term, server.raft.role == .follower {
+                return false
+            }
+        case .appendReply(let reply) where reply.isHeartbeat:
+            if reply.term <= server.raft.term {
+                return false
+            }
+        default:
+            break
         }
-        if server.disk.tasks.count < Self.mostDelayedMessages { server.disk.tasks.append(take) }
+
+        if server.disk.tasks.count < Self.mostDelayedMessages {
+            server.disk.tasks.append(take)
+        }
+
         return true
     }
 
@@ -99,11 +157,18 @@ extension Cluster {
     ///
     /// - Returns: True if they rest now.
     func rest(_ leader: Agent, with follower: ServerID) -> Bool {
-        guard let server = leader.server, let target = agentsByServerID[follower].map({ agents[$0] }),
-            let other = target.server, other.id == follower, canRest(leader, target),
-            server.raft.canRest(with: other.raft), !server.raft.isContactCheckDue(at: now),
+        guard let server = leader.server,
+            let target = agentsByServerID[follower].map({ agents[$0] }),
+            let other = target.server,
+            other.id == follower,
+            canRest(leader, target),
+            server.raft.canRest(with: other.raft),
+            !server.raft.isContactCheckDue(at: now),
             !other.raft.isContactCheckDue(at: now)
-        else { return false }
+        else {
+            return false
+        }
+
         tell(leader) { $0.rest(with: follower) }
         let id = server.id
         tell(target) { $0.rest(with: id) }
@@ -121,9 +186,13 @@ extension Cluster {
 
     /// Wakes a node because the node it rested with has stopped resting.
     func endRest(with other: ServerID, of server: Server) {
-        guard let number = agentsByServerID[other], agents[number].server?.id == other,
+        guard let number = agentsByServerID[other],
+            agents[number].server?.id == other,
             links[agents[number].machine] != .dead
-        else { return }
+        else {
+            return
+        }
+
         let id = server.id
         tell(agents[number]) { $0.wake(with: id) }
     }
@@ -132,13 +201,20 @@ extension Cluster {
     func reviewRest() {
         for leader in serverAgents {
             guard let server = leader.server, server.raft.isLeader else { continue }
+
             let id = server.id
             for follower in server.raft.followers where follower.isResting {
                 guard let target = agentsByServerID[follower.id].map({ agents[$0] }) else { continue }
+
                 let isSame = target.server?.id == follower.id
-                if isSame, canRest(leader, target) { continue }
+                if isSame, canRest(leader, target) {
+                    continue
+                }
+
                 tell(leader) { $0.wake(with: follower.id) }
-                if isSame { tell(target) { $0.wake(with: id) } }
+                if isSame {
+                    tell(target) { $0.wake(with: id) }
+                }
             }
         }
     }
@@ -147,9 +223,12 @@ extension Cluster {
 extension RaftMessage {
     fileprivate var isHeartbeat: Bool {
         switch self {
-        case .appendEntries(let request): request.isHeartbeat
-        case .appendReply(let reply): reply.isHeartbeat
-        case .requestVote, .voteReply, .installSnapshot, .snapshotReply, .timeoutNow, .timeoutNowReply: false
+        case .appendEntries(let request):
+            request.isHeartbeat
+        case .appendReply(let reply):
+            reply.isHeartbeat
+        case .requestVote, .voteReply, .installSnapshot, .snapshotReply, .timeoutNow, .timeoutNowReply:
+            false
         }
     }
 }

@@ -13,12 +13,19 @@ extension Cluster {
     static let mostDelayedMessages = 1_000
 
     /// Returns how long a write takes because the disk is slow; zero for effects that write nothing.
-    private func writeTime(of effect: RaftEffect<Command>, on agent: Agent, _ server: Server) -> Duration {
+    private func writeTime(
+        of effect: RaftEffect<Command>,
+        on agent: Agent,
+        _ server: Server
+    ) -> Duration {
         switch effect {
-        case .persistEntries, .truncate: agent.faults.diskLatency
+        case .persistEntries, .truncate:
+            agent.faults.diskLatency
         // The term and both parts of the vote are written one after the other.
-        case .persistVote(_, let vote): agent.faults.diskLatency * (vote == nil ? 1 : vote == server.id ? 3 : 2)
-        default: .zero
+        case .persistVote(_, let vote):
+            agent.faults.diskLatency * (vote == nil ? 1 : vote == server.id ? 3 : 2)
+        default:
+            .zero
         }
     }
 
@@ -26,34 +33,60 @@ extension Cluster {
     ///
     /// - Returns: false if the disk is not slow.
     func waitForDisk(
-        _ effect: RaftEffect<Command>, then rest: ArraySlice<RaftEffect<Command>>, of agent: Agent, _ server: Server
+        _ effect: RaftEffect<Command>,
+        then rest: ArraySlice<RaftEffect<Command>>,
+        of agent: Agent,
+        _ server: Server
     ) -> Bool {
         let delay = writeTime(of: effect, on: agent, server)
         guard delay > .zero else { return false }
+
         // A snapshot that came with a message.
-        let incoming = server.incoming, start = now
+        let incoming = server.incoming
+        let start = now
         let carryOn = { [unowned self, unowned server] in
-            if let incoming { server.incoming = incoming }
+            if let incoming {
+                server.incoming = incoming
+            }
+
             // A message counts as a contact once it is handled.
-            if server.raft.lastContact == start { server.raft.lastContact = now }
+            if server.raft.lastContact == start {
+                server.raft.lastContact = now
+            }
+
             count(effect, writtenIn: delay, by: agent)
             carryOut(rest.compactMap { $0.after(now - start, on: server.raft) }, of: agent, server)
         }
+
         let begin = { [unowned self] in
             server.disk.rest = carryOn
             server.disk.write = machines.later(delay, at: agent) { [unowned self] in finishWrite(of: agent) }
         }
-        if server.disk.isWriting { server.disk.tasks.append(begin) } else { begin() }
+
+        if server.disk.isWriting {
+            server.disk.tasks.append(begin)
+        } else {
+            begin()
+        }
+
         return true
     }
 
     /// Ends the current write, and does the work that has waited for it until the next write begins.
     func finishWrite(of agent: Agent) {
-        guard links[agent.machine] == .running, let server = agent.server, let write = server.disk.write else { return }
+        guard links[agent.machine] == .running,
+            let server = agent.server,
+            let write = server.disk.write
+        else {
+            return
+        }
+
         machines.cancel(write)
         let rest = server.disk.rest
-        (server.disk.write, server.disk.rest) = (nil, {})
+        server.disk.write = nil
+        server.disk.rest = {}
         rest()
+
         while !server.disk.isWriting {
             if let task = server.disk.tasks.popFirst() {
                 task()
@@ -67,18 +100,27 @@ extension Cluster {
 
     /// Does work of Raft's main thread: now, or once the disk has caught up.
     func onMainThread(of server: Server, _ work: @escaping () -> Void) {
-        if server.disk.isWriting { server.disk.tasks.append(work) } else { work() }
+        if server.disk.isWriting {
+            server.disk.tasks.append(work)
+        } else {
+            work()
+        }
     }
 
     /// Lets an entry wait for the disk.
     func postpone(
-        _ command: Command, on leader: Agent, _ server: Server, then proceed: @escaping Completion<CommandResult>
+        _ command: Command,
+        on leader: Agent,
+        _ server: Server,
+        then proceed: @escaping Completion<CommandResult>
     ) {
         server.disk.lastNumber += 1
         let number = server.disk.lastNumber
         server.disk.proposals.append(DiskQueue.Proposal(number: number, command: command, proceed: proceed))
         later(Self.patience, at: leader) {
-            guard let place = server.disk.proposals.firstIndex(where: { $0.number == number }) else { return }
+            guard let place = server.disk.proposals.firstIndex(where: { $0.number == number }) else {
+                return
+            }
             server.disk.proposals.remove(at: place)
             proceed(.failure(.internal(command.failurePrefix + RaftError.enqueueTimeout.message)))
         }
@@ -96,9 +138,13 @@ extension Cluster {
                 for (index, proposal) in zip(indexes ?? 0...0, batch) {
                     awaitCommit(of: index, by: leader, server, then: proposal.proceed)
                 }
-            } catch { refusal = error }
+            } catch {
+                refusal = error
+            }
         }
+
         guard let refusal else { return }
+
         for proposal in batch {
             proposal.proceed(.failure(.internal(proposal.command.failurePrefix + refusal.message)))
         }
@@ -107,9 +153,14 @@ extension Cluster {
     /// Counts a slow write to the log's file. The usual ones are a `PeriodicWork`.
     private func count(_ effect: RaftEffect<Command>, writtenIn time: Duration, by agent: Agent) {
         guard case .persistEntries(let range) = effect, logFormat(of: agent) == .boltDB else { return }
+
         agent.metrics.measure(.boltStore, since: now - time, at: now)
         agent.metrics.measure(MetricsKey(.boltTime, ["write"]), since: now - time, at: now)
-        agent.metrics.count(.boltCapacity, by: Double(range.count) / max(0.001, time / .seconds(1)), at: now)
+        agent.metrics.count(
+            .boltCapacity,
+            by: Double(range.count) / max(0.001, time / .seconds(1)),
+            at: now
+        )
     }
 }
 
@@ -119,8 +170,10 @@ extension RaftEffect {
         switch self {
         case .setTimer(let timer, let deadline):
             node.deadlines[timer] == deadline ? .setTimer(timer, at: deadline + delay) : nil
-        case .cancelTimer(let timer): node.deadlines[timer] == nil ? self : nil
-        default: self
+        case .cancelTimer(let timer):
+            node.deadlines[timer] == nil ? self : nil
+        default:
+            self
         }
     }
 }

@@ -3,20 +3,30 @@
 /// Starts and ends leaderships, and passes on what their duties must know.
 extension Cluster {
     func changedRole(of agent: Agent, _ server: Server, to role: RaftRole) {
-        if server.leadership != nil { log(.info, AgentLog.Line("agent.server", "cluster leadership lost"), of: agent) }
+        if server.leadership != nil {
+            log(.info, AgentLog.Line("agent.server", "cluster leadership lost"), of: agent)
+        }
+
         endLeadership(of: server)
-        if role == .leader { beginLeadership(of: agent, server, since: now) }
+        if role == .leader {
+            beginLeadership(of: agent, server, since: now)
+        }
+
         countRole(role, of: agent, server)
         guard role == .leader else { return }
+
         log(.info, AgentLog.Line("agent.server", "cluster leadership acquired"), of: agent)
         announceLeader(agent)
         checkHealthBeforeLeading(agent, server)
         onMainThread(of: server) { [unowned self] in
             tell(agent) { [unowned self] raft in
                 guard let index = try? raft.proposeBarrier() else { return }
+
                 agent.metrics.count(.raftBarrier, at: now)
                 server.proposals[index] = { [unowned self] outcome in
-                    if case .success = outcome { established(agent, server) }
+                    if case .success = outcome {
+                        established(agent, server)
+                    }
                 }
             }
         }
@@ -31,19 +41,31 @@ extension Cluster {
             countEvent("consul:new-leader", at: agent)
             heard(of: leader, agent)
         }
+
         for agent in reached {
             countEvent("consul:new-leader", at: agent)
-            if agent.server != nil { countRoots(of: agent) }
+            if agent.server != nil {
+                countRoots(of: agent)
+            }
+
             if agent === leader {
                 heard(of: leader, agent)
                 continue
             }
-            later(GossipDelay.message.draw(&random.gossip), at: agent) { [unowned self] in heard(of: leader, agent) }
+
+            later(GossipDelay.message.draw(&random.gossip), at: agent) { [unowned self] in
+                heard(of: leader, agent)
+            }
         }
     }
 
     private func heard(of leader: Agent, _ agent: Agent) {
-        let line = AgentLog.Line("agent.\(agent.kind)", "New leader elected", ["payload": leader.identity.nodeName])
+        let line = AgentLog.Line(
+            "agent.\(agent.kind)",
+            "New leader elected",
+            ["payload": leader.identity.nodeName]
+        )
+
         log(.info, line, of: agent)
         withLocal(of: agent) { $0.serverCameUp(at: now) }
     }
@@ -51,12 +73,15 @@ extension Cluster {
     /// Starts the leader's duties, once all entries of earlier terms are applied.
     private func established(_ agent: Agent, _ server: Server) {
         guard let leadership = server.leadership else { return }
+
         agent.metrics.measure(.leaderBarrier, since: leadership.since, at: now)
         leadership.begin()
         let duration = GoDuration.format(now - leadership.since)
         log(
-            .debug, AgentLog.Line("agent.server", "successfully established leadership", ["duration": duration]),
-            of: agent)
+            .debug,
+            AgentLog.Line("agent.server", "successfully established leadership", ["duration": duration]),
+            of: agent
+        )
     }
 
     /// Restarts the leader's duties after a snapshot has replaced its state.
@@ -72,10 +97,20 @@ extension Cluster {
             let autopilot = AutopilotRounds(of: leader)
             let mesh = mesh.duties(leader)
             let first: [any LeaderDuty] = [
-                SessionExpiry(of: leader), TombstoneRemoval(of: leader), BuiltinACLs(of: leader),
-                TokenExpiry(of: leader), ACLReplicator(of: leader), autopilot, ConfigReplicator(of: leader),
+                SessionExpiry(of: leader),
+                TombstoneRemoval(of: leader),
+                BuiltinACLs(of: leader),
+                TokenExpiry(of: leader),
+                ACLReplicator(of: leader),
+                autopilot,
+                ConfigReplicator(of: leader),
             ]
-            let last: [any LeaderDuty] = [MemberReconciliation(of: leader, autopilot), CoordinateReview(of: leader)]
+
+            let last: [any LeaderDuty] = [
+                MemberReconciliation(of: leader, autopilot),
+                CoordinateReview(of: leader),
+            ]
+
             return first + mesh.first + last + mesh.last
         }
     }
@@ -87,16 +122,28 @@ extension Cluster {
 
     /// Passes an applied command to the leader's duties and, in the primary datacenter, to the other leaders.
     func applied(_ command: Command, _ result: CommandResult, on agent: Agent, _ server: Server) {
-        if case .session(.delete(let id)) = command { heartbeats.ended(id) }
+        if case .session(.delete(let id)) = command {
+            heartbeats.ended(id)
+        }
+
         server.leadership?.forEachDuty { $0.applied(command, result) }
         // The leader watches the mesh gateways with consistent reads; any change of a service wakes it.
         if server.store.catalog.indexes.services == server.store.appliedIndex {
             agent.metrics.count(.raftVerifyLeader, at: now)
             agent.metrics.measure(.rpcConsistentRead, since: now, at: now)
         }
-        guard command.concernsOtherDatacenters, server.isLeader, agent.isInPrimaryDatacenter else { return }
+
+        guard command.concernsOtherDatacenters,
+            server.isLeader,
+            agent.isInPrimaryDatacenter
+        else {
+            return
+        }
+
         for other in serverAgents where other.primaryDatacenter == agent.identity.datacenter && other !== agent {
-            if !other.isInPrimaryDatacenter { other.server?.leadership?.forEachDuty { $0.primaryApplied(command) } }
+            if !other.isInPrimaryDatacenter {
+                other.server?.leadership?.forEachDuty { $0.primaryApplied(command) }
+            }
         }
     }
 }
@@ -104,8 +151,10 @@ extension Cluster {
 extension RaftReactions {
     static var all: RaftReactions {
         RaftReactions(
-            changedRole: Cluster.changedRole, applied: Cluster.applied,
-            replacesState: { cluster in { cluster.abandonQueries(on: $0) } })
+            changedRole: Cluster.changedRole,
+            applied: Cluster.applied,
+            replacesState: { cluster in { cluster.abandonQueries(on: $0) } }
+        )
     }
 }
 
@@ -127,32 +176,45 @@ extension Leadership: Leader {
     var configuration: AgentConfiguration { agent.configuration }
     var acl: ACLSettings { agent.requests.acl }
     var tokens: AgentTokens { agent.tokens }
+
     var random: SeededRandom {
         get { server.random }
         set { server.random = newValue }
     }
+
     var store: StateStore { server.store }
     var commitIndex: LogIndex { server.raft.commitIndex }
     var primary: any PrimaryDatacenter { self }
 
-    @discardableResult func later(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
+    @discardableResult
+    func later(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
         let work = ifStillLeading(work)
         return cluster.machines.setTimer(after: delay, at: agent) { work(()) }
     }
 
-    func cancel(_ event: EventID) { cluster.machines.cancel(event) }
+    func cancel(_ event: EventID) {
+        cluster.machines.cancel(event)
+    }
 
-    func duration(of counted: Duration) -> Duration { cluster.duration(of: counted, on: agent) }
+    func duration(of counted: Duration) -> Duration {
+        cluster.duration(of: counted, on: agent)
+    }
 
     func propose(_ command: Command, then proceed: @escaping Completion<CommandResult>) {
         cluster.propose(command, on: agent, then: ifStillLeading(proceed))
     }
 
-    func invalidate(session id: String) { cluster.invalidate(session: id, on: agent, server) }
+    func invalidate(session id: String) {
+        cluster.invalidate(session: id, on: agent, server)
+    }
 
-    func log(_ level: LogLevel, _ line: AgentLog.Line) { cluster.log(level, line, of: agent) }
+    func log(_ level: LogLevel, _ line: AgentLog.Line) {
+        cluster.log(level, line, of: agent)
+    }
 
-    func measure(_ event: Metric.Event, since start: Instant) { agent.metrics.measure(event, since: start, at: now) }
+    func measure(_ event: Metric.Event, since start: Instant) {
+        agent.metrics.measure(event, since: start, at: now)
+    }
 
     var members: [(identity: AgentIdentity, status: Member.Status)] {
         cluster.agents.compactMap { member in
@@ -171,7 +233,9 @@ extension Leadership: Leader {
         cluster.changeGroup(change, by: agent, if: isNeeded)
     }
 
-    func checkHealth() { cluster.checkHealth(by: agent) }
+    func checkHealth() {
+        cluster.checkHealth(by: agent)
+    }
 
     func forceLeave(_ id: ServerID) {
         guard let number = cluster.agentsByServerID[id] else { return }
@@ -182,12 +246,18 @@ extension Leadership: Leader {
 /// A leader's calls to the primary datacenter.
 extension Leadership: PrimaryDatacenter {
     func readConfigEntries(
-        beyond index: UInt64, _ completed: @escaping Completion<(entries: [ConfigEntry], index: UInt64)>
+        beyond index: UInt64,
+        _ completed: @escaping Completion<(entries: [ConfigEntry], index: UInt64)>
     ) {
         let purpose = "config replication \(agent.number) \(index)"
         let completed = ifStillLeading(completed)
-        cluster.read(from: agent, of: agent.primaryDatacenter, as: tokens.replication, purpose, minIndex: index) {
-            (read) throws(ConsulError) in
+        cluster.read(
+            from: agent,
+            of: agent.primaryDatacenter,
+            as: tokens.replication,
+            purpose,
+            minIndex: index
+        ) { (read) throws(ConsulError) in
             let authorizer = try read.authorizer()
             let entries = read.store.configEntries.list(nil, watch: &read.watch)
             return (entries.filter { $0.isReadable(by: authorizer) }, read.store.configEntries.index)
@@ -198,15 +268,23 @@ extension Leadership: PrimaryDatacenter {
 
     var accessControl: PrimaryACLs? {
         let servers = agent.remoteServers[agent.primaryDatacenter]
-        guard let source = cluster.reachableServer(of: servers, from: agent), let tables = source.server?.store.acl
-        else { return nil }
+        guard let source = cluster.reachableServer(of: servers, from: agent),
+            let tables = source.server?.store.acl
+        else {
+            return nil
+        }
+
         let isBehind = cluster.serverAgents.contains { other in
-            guard other.identity.datacenter == source.identity.datacenter, let acl = other.server?.store.acl else {
+            guard other.identity.datacenter == source.identity.datacenter,
+                let acl = other.server?.store.acl
+            else {
                 return false
             }
+
             return acl.policies.index > tables.policies.index || acl.roles.index > tables.roles.index
                 || acl.tokens.index > tables.tokens.index
         }
+
         return PrimaryACLs(tables: tables, isBehind: isBehind)
     }
 

@@ -4,7 +4,9 @@
 extension Cluster {
     /// Returns the state of a server's autopilot as of its last health check.
     func autopilotState(of server: Server) -> AutopilotState {
-        if let number = agentsByServerID[server.id] { checkHealth(by: agents[number]) }
+        if let number = agentsByServerID[server.id] {
+            checkHealth(by: agents[number])
+        }
         return server.autopilot.state
     }
 
@@ -31,16 +33,25 @@ extension Cluster {
         server.autopilot.update(findings(of: agent, server, leader: leader), at: now)
     }
 
-    private func findings(of agent: Agent, _ server: Server, leader: ServerID?) -> AutopilotMonitor.Findings {
+    private func findings(
+        of agent: Agent,
+        _ server: Server,
+        leader: ServerID?
+    ) -> AutopilotMonitor.Findings {
         let known = knownServers(of: agent, server)
         let beat = server.autopilot.lastBeat(of: AutopilotMonitor.updateInterval, before: now)
         var statistics: [ServerID: AutopilotState.Statistics] = [:]
         for peer in known where peer.status != .left {
             statistics[peer.id] = askStatistics(of: peer.id, from: agent, at: beat)
         }
+
         return AutopilotMonitor.Findings(
-            configuration: autopilotConfiguration(of: server, agent), raft: server.raft.membership.latest, known: known,
-            leader: leader, statistics: statistics)
+            configuration: autopilotConfiguration(of: server, agent),
+            raft: server.raft.membership.latest,
+            known: known,
+            leader: leader,
+            statistics: statistics
+        )
     }
 
     /// Returns the servers that are members in gossip.
@@ -50,34 +61,50 @@ extension Cluster {
             // A server knows itself before gossip has begun.
             let status = peer === agent ? .alive : memberStatus(of: peer, seenBy: agent)
             guard status != .none else { return nil }
+
             let node = server.store.catalog.node(named: peer.identity.nodeName)?.value
             return AutopilotMonitor.Known(
-                id: ServerID(peer.identity.nodeID), name: peer.identity.nodeName,
-                status: AutopilotState.NodeStatus(status), version: peer.identity.release.description,
-                meta: node?.id == peer.identity.nodeID ? node?.meta : nil)
+                id: ServerID(peer.identity.nodeID),
+                name: peer.identity.nodeName,
+                status: AutopilotState.NodeStatus(status),
+                version: peer.identity.release.description,
+                meta: node?.id == peer.identity.nodeID ? node?.meta : nil
+            )
         }
     }
 
     /// Returns a server's statistics about its Raft node, or nil if the server does not answer.
     ///
     /// - Parameter beat: the time at which the health check was due. The log may have grown since.
-    private func askStatistics(of id: ServerID, from agent: Agent, at beat: Instant) -> AutopilotState.Statistics? {
-        guard let peer = agentsByServerID[id].map({ agents[$0] }), let raft = peer.server?.raft, raft.id == id else {
+    private func askStatistics(
+        of id: ServerID,
+        from agent: Agent,
+        at beat: Instant
+    ) -> AutopilotState.Statistics? {
+        guard let peer = agentsByServerID[id].map({ agents[$0] }),
+            let raft = peer.server?.raft,
+            raft.id == id
+        else {
             return nil
         }
         guard peer === agent || isHeard(peer, by: agent) else { return nil }
+
         let leader = raft.leader.flatMap { agentsByServerID[$0] }.map { agents[$0] }
         let lastIndex = raft.log.lastIndex(by: beat + (leader?.server?.raft.clockError ?? .zero))
         return AutopilotState.Statistics(
-            lastContact: lastContact(of: raft), lastTerm: raft.log.term(at: lastIndex) ?? raft.log.lastTerm,
-            lastIndex: lastIndex)
+            lastContact: lastContact(of: raft),
+            lastTerm: raft.log.term(at: lastIndex) ?? raft.log.lastTerm,
+            lastIndex: lastIndex
+        )
     }
 
     /// Returns the time since a server's last contact with its leader. Between heartbeats the leader sends its commit
     /// index, which counts as contact, too.
     private func lastContact(of raft: RaftNode<Command>) -> Duration {
         guard let silence = raft.silence(at: now) else { return .zero }
-        if silence > raft.timings.heartbeatTimeout / 5 { return silence }
+        if silence > raft.timings.heartbeatTimeout / 5 {
+            return silence
+        }
         let interval = max(1, raft.timings.contactInterval.nanoseconds)
         return .nanoseconds(silence.nanoseconds % interval)
     }

@@ -20,12 +20,20 @@ extension Cluster {
             agent.server?.pendingInvalidations -= 1
             agent.metrics.measure(.sessionInvalidate, since: start, at: now)
         }
+
         let command = Command.session(.delete(id: id))
         propose(command, on: agent) { [unowned self] outcome in
             guard case .failure(let error) = outcome else { return finish() }
+
             let reason = String(error.message.dropFirst(command.failurePrefix.count))
-            log(.error, AgentLog.Line("agent.server", "Invalidation failed", ["error": reason]), of: agent)
+            log(
+                .error,
+                AgentLog.Line("agent.server", "Invalidation failed", ["error": reason]),
+                of: agent
+            )
+
             guard attempt < Self.maxInvalidationAttempts else { return finish() }
+
             later(Self.firstInvalidationPause * (1 << (attempt - 1)), at: agent) { [unowned self] in
                 guard agent.server?.store.sessions[id] != nil else { return finish() }
                 invalidate(session: id, on: agent, attempt: attempt + 1, since: start)

@@ -21,17 +21,27 @@ extension Cluster {
     /// rejected and changes nothing.
     func restore(_ file: [UInt8], on leader: Agent, then proceed: @escaping (ConsulError?) -> Void) {
         guard let server = leader.server else { return proceed(.noKnownServers) }
+
         let archive: SnapshotArchive
         let state: StateSnapshot
-        do throws(FormatError) { archive = try SnapshotArchive.read(file) } catch {
+        do throws(FormatError) {
+            archive = try SnapshotArchive.read(file)
+        } catch {
             return proceed(.internal(error.message))
         }
+
         do throws(FormatError) {
-            state = try StateSnapshot(records: archive.state, index: archive.metadata.index, at: clock(of: leader))
+            state = try StateSnapshot(
+                records: archive.state,
+                index: archive.metadata.index,
+                at: clock(of: leader)
+            )
         } catch {
             return proceed(
-                .internal("Raft error when restoring snapshot: failed to restore snapshot: " + error.message))
+                .internal("Raft error when restoring snapshot: failed to restore snapshot: " + error.message)
+            )
         }
+
         onMainThread(of: server) { [unowned self] in
             put(state, takenAt: archive.metadata.index, on: leader, server, then: proceed)
         }
@@ -40,23 +50,31 @@ extension Cluster {
     /// Restores a snapshot with the present data, but lower indexes. Calls `proceed` like `restore`.
     func restoreLowerIndexes(on leader: Agent, then proceed: @escaping (ConsulError?) -> Void) {
         guard let server = leader.server else { return proceed(.noKnownServers) }
+
         do throws(FormatError) {
             let state = try server.store.snapshot.withHalfIndexes(at: clock(of: leader))
             put(state, takenAt: server.lastApplied, on: leader, server, then: proceed)
-        } catch { proceed(.internal(error.message)) }
+        } catch {
+            proceed(.internal(error.message))
+        }
     }
 
     private func put(
-        _ state: StateSnapshot, takenAt index: UInt64, on leader: Agent, _ server: Server,
+        _ state: StateSnapshot,
+        takenAt index: UInt64,
+        on leader: Agent,
+        _ server: Server,
         then proceed: @escaping (ConsulError?) -> Void
     ) {
         server.incoming = state
         server.raft.now = now
+
         do throws(RaftError) {
             let noop = try server.raft.restoreUserSnapshot(takenAt: index)
             server.proposals[noop] = { [unowned self] outcome in
                 switch outcome {
-                case .failure(let error): proceed(error)
+                case .failure(let error):
+                    proceed(error)
                 case .success:
                     reassert(leader, server)
                     proceed(nil)
@@ -66,6 +84,7 @@ extension Cluster {
             server.incoming = nil
             return proceed(.internal("Raft error when restoring snapshot: " + error.message))
         }
+
         carryOut(server.raft.effects.takeAll(), of: leader, server)
     }
 }

@@ -4,33 +4,49 @@
 extension Cluster {
     /// Updates the pools after a change of links or processes, or of only one agent's process.
     func reviewGossip(at changed: Agent?) {
-        for agent in serverAgents { takeUsage(of: agent) }
+        for agent in serverAgents {
+            takeUsage(of: agent)
+        }
+
         let started = (changed.map { [$0] } ?? agents).filter { followProcess(of: $0) }
-        if !started.isEmpty { noteStrangers(after: started) }
+        if !started.isEmpty {
+            noteStrangers(after: started)
+        }
+
         if changed == nil {
             let silence = silence
             gossip.inAll { [now] in $0.linksChanged(silence, at: now) }
         }
+
         for agent in started {
             join(agent, wan: false)
-            if agent.identity.isServer { join(agent, wan: true) }
+            if agent.identity.isServer {
+                join(agent, wan: true)
+            }
             rejoinKnownMembers(agent)
             beginRetryJoin(agent)
         }
+
         deliverGossip()
     }
 
     /// Advances the pools to the current time.
     private func gossipDue() {
         gossip.event = nil
-        for agent in serverAgents { takeUsage(of: agent) }
+        for agent in serverAgents {
+            takeUsage(of: agent)
+        }
         gossip.inAll { [now] in $0.advance(to: now) }
         deliverGossip()
     }
 
     /// Passes a fact to a pool, and the resulting news to the agents.
     func gossip(of agent: Agent, wan: Bool = false, _ fact: (inout GossipPool, Instant) -> Void) {
-        if wan { gossip.inWAN { fact(&$0, now) } } else { gossip.inLAN(of: agent) { fact(&$0, now) } }
+        if wan {
+            gossip.inWAN { fact(&$0, now) }
+        } else {
+            gossip.inLAN(of: agent) { fact(&$0, now) }
+        }
         deliverGossip()
     }
 
@@ -45,6 +61,7 @@ extension Cluster {
         let before = gossip.processes[number]
         if let before, before.incarnation == agent.incarnation {
             guard before.condition != condition else { return false }
+
             gossip.processes[number]?.condition = condition
             gossip.inPools(of: agent) { [now] pool in
                 switch condition {
@@ -53,22 +70,36 @@ extension Cluster {
                 case .dead: pool.stopped(number, at: now)
                 }
             }
+
             return false
         }
+
         let address = agent.identity.address.withPort(agent.identity.serfLANPort)
         let tags = agent.member.tags
         gossip.processes[number] = GossipPools.Process(
-            incarnation: agent.incarnation, condition: condition, address: address, tags: tags)
+            incarnation: agent.incarnation,
+            condition: condition,
+            address: address,
+            tags: tags
+        )
+
         guard condition != .dead else { return false }
+
         gossip.noteSettings(of: agent)
         // Servers would also need their new address in the Raft group.
         let isElsewhere = !agent.identity.isServer && before.map { $0.address != address } ?? false
-        if agents.count <= Self.mostFollowed { agent.isFollowed = true }
+        if agents.count <= Self.mostFollowed {
+            agent.isFollowed = true
+        }
+
         let isInCrowd = before == nil && !agent.isFollowed && isCrowded(agent.identity.datacenter)
         gossip.inPools(of: agent) { [now] pool in
             pool.started(number, elsewhere: isElsewhere, inCrowd: isInCrowd, at: now)
-            if let before, before.tags != tags { pool.changedTags(of: number) }
+            if let before, before.tags != tags {
+                pool.changedTags(of: number)
+            }
         }
+
         return true
     }
 
@@ -77,7 +108,9 @@ extension Cluster {
 
     /// Returns true if there are too many agents to simulate each one's view of each other one.
     private func isCrowded(_ datacenter: String) -> Bool {
-        if requests.meetsProcesses { return false }
+        if requests.meetsProcesses {
+            return false
+        }
         return agents.count > 1_000
             || !agents.lazy.filter { $0.identity.datacenter == datacenter }.dropFirst(128).isEmpty
     }
@@ -92,21 +125,31 @@ extension Cluster {
 
     private var silence: GossipPool.Silence {
         guard !links.isUndisturbed else { return GossipPool.Silence() }
+
         let machines = agents.map(\.machine)
         var silence = GossipPool.Silence(zones: links.zones(of: machines))
+
         // The first two machines of each zone stand for the others.
         var samples: [[MachineID]] = []
         for (machine, zone) in zip(machines, silence.zones) {
-            if zone == samples.count { samples.append([]) }
-            if samples[zone].count < 2 { samples[zone].append(machine) }
+            if zone == samples.count {
+                samples.append([])
+            }
+            if samples[zone].count < 2 {
+                samples[zone].append(machine)
+            }
         }
+
         for (zone, machines) in samples.enumerated() {
             for other in 0...zone {
                 guard let target = samples[other].first(where: { $0 != machines[0] }) else { continue }
-                if links.carriesGossip(between: machines[0], and: target) { continue }
+                if links.carriesGossip(between: machines[0], and: target) {
+                    continue
+                }
                 silence.pairs.insert(MemberPair(zone, other))
             }
         }
+
         return silence.pairs.isEmpty ? GossipPool.Silence() : silence
     }
 
@@ -121,10 +164,12 @@ extension Cluster {
                     ? gossip.areFederated(other.identity.datacenter, datacenter)
                     : other.identity.datacenter == datacenter)
         }
+
         let isReachable = { [unowned self] (peer: Agent) in
             isPeer(peer) && links[peer.machine] == .running && !peer.isLeaving
                 && links.carriesGossip(between: agent.machine, and: peer.machine)
         }
+
         if let contact = serverAgents.first(where: isReachable) ?? (wan ? nil : agents.first(where: isReachable)) {
             // A process of its own has needed some time to start.
             let restartDelay = requests.meetsProcesses ? GossipDelay.rejoin : .restart
@@ -134,24 +179,33 @@ extension Cluster {
             }
             let due = wan ? gossip.inWAN(begin) : gossip.inLAN(of: agent, begin)
             guard due > now else { return }
+
             return later(due - now + .milliseconds(1), at: agent) { [unowned self] in
                 guard gossip.takeLostJoin(of: agent, wan: wan) else { return }
                 join(agent, wan: wan)
                 deliverGossip()
             }
         }
+
         guard (wan ? serverAgents : agents).contains(where: isPeer) else { return }
+
         let retry = { [unowned self] in
             guard memberCount(seenBy: agent, wan: wan) <= 1 else { return }
             join(agent, wan: wan)
             deliverGossip()
         }
+
         let settings = agent.configuration.join
         let interval = max(wan ? settings.wanInterval : settings.lanInterval, .seconds(1))
         let frozen = serverAgents.filter { isPeer($0) && links[$0.machine] == .frozen }
         guard !frozen.isEmpty else { return later(interval, at: agent, retry) }
+
         awaitResponse(from: frozen, at: agent, until: now + Self.joinTimeout) { [unowned self] hasResponded in
-            if hasResponded { retry() } else { later(interval, at: agent, retry) }
+            if hasResponded {
+                retry()
+            } else {
+                later(interval, at: agent, retry)
+            }
         }
     }
 
@@ -164,16 +218,26 @@ extension Cluster {
             !duplicates.isEmpty || !gossip.wan.strangers.isEmpty || gossip.lan.values.contains { !$0.strangers.isEmpty }
         for observer in areKnown ? agents : started {
             let settings = observer.configuration.join
-            if settings.lanAllowed == nil, settings.wanAllowed == nil, !areKnown { continue }
+            if settings.lanAllowed == nil, settings.wanAllowed == nil, !areKnown {
+                continue
+            }
+
             var conflicting = duplicates
             if observer.identity.nameClaim != .holds {
                 conflicting += agents.filter { $0.identity.isSameNode(as: observer.identity) }
             }
+
             let ignored = Set(conflicting.map(\.number)).subtracting([observer.number])
-            for (wan, allowed) in [(false, settings.lanAllowed ?? []), (true, settings.wanAllowed ?? [])] {
+            for (wan, allowed) in [
+                (false, settings.lanAllowed ?? []),
+                (true, settings.wanAllowed ?? []),
+            ] {
                 let pool = wan ? gossip.wan : gossip.lan[observer.identity.datacenter]
                 let known = pool?.strangers[observer.number] ?? []
-                if allowed.isEmpty, known.isEmpty, ignored.isEmpty { continue }
+                if allowed.isEmpty, known.isEmpty, ignored.isEmpty {
+                    continue
+                }
+
                 let strangers =
                     allowed.isEmpty
                     ? []
@@ -182,12 +246,14 @@ extension Cluster {
                         return other !== observer
                             && !allowed.contains { network in address.map(network.contains) ?? false }
                     }
+
                 let numbers = Set(strangers.map(\.number))
                 if wan {
                     gossip.inWAN { $0.strangers[observer.number] = numbers.union(ignored) }
                 } else {
                     gossip.inLAN(of: observer) { $0.strangers[observer.number] = numbers.union(ignored) }
                 }
+
                 for stranger in otherMembers(of: observer, wan: wan)
                 where numbers.contains(stranger.number) && !known.contains(stranger.number) {
                     reject(stranger, by: observer, wan: wan)
@@ -201,6 +267,7 @@ extension Cluster {
             wan
             ? (stranger.wanMember.name, stranger.identity.wanAddress)
             : (stranger.identity.nodeName, stranger.identity.address)
+
         let part = "agent.\(observer.kind).memberlist.\(wan ? "wan" : "lan")"
         let words = "memberlist: Rejected node \(name) (\(address)): \(address) is not allowed"
         log(.warn, AgentLog.Line(part, words), of: observer)
@@ -216,14 +283,22 @@ extension Cluster {
                     react(of: agents[news.observer], toUpdateOf: agents[news.subject], wan: false)
                     continue
                 }
+
                 // News about a client agent has no effect if nobody follows the observer, as is usual in a large pool.
-                if !agents[news.observer].isFollowed, !agents[news.subject].identity.isServer, !requests.meetsProcesses
+                if !agents[news.observer].isFollowed,
+                    !agents[news.subject].identity.isServer,
+                    !requests.meetsProcesses
                 {
                     noteInTrace(.saw(agent: news.observer, member: news.subject, news.status))
                     continue
                 }
-                let (subject, observer) = (agents[news.subject], agents[news.observer])
-                if observer.isFollowed { countMember(subject, seenBy: observer, as: news.status, network: "lan") }
+
+                let subject = agents[news.subject]
+                let observer = agents[news.observer]
+                if observer.isFollowed {
+                    countMember(subject, seenBy: observer, as: news.status, network: "lan")
+                }
+
                 updateServers(of: observer, after: subject, became: news.status)
                 if subject !== observer {
                     keepMember(subject, seenBy: observer, as: news.status, wan: false)
@@ -231,21 +306,33 @@ extension Cluster {
                 }
             }
         }
+
         for news in gossip.inWAN({ $0.takeNews() }) {
-            let (subject, observer) = (agents[news.subject], agents[news.observer])
+            let subject = agents[news.subject]
+            let observer = agents[news.observer]
             if news.isUpdate {
                 react(of: observer, toUpdateOf: subject, wan: true)
                 continue
             }
+
             countMember(subject, seenBy: observer, as: news.status, network: "wan")
             updateRemoteServers(of: observer, after: subject, became: news.status)
-            if subject === observer { continue }
+
+            if subject === observer {
+                continue
+            }
+
             noteMember(subject, seenBy: observer, as: news.status, wan: true)
             keepMember(subject, seenBy: observer, as: news.status, wan: true)
         }
+
         let next = gossip.nextDeadline
         guard next != gossip.eventAt || gossip.event == nil else { return }
-        if let event = gossip.event { machines.cancel(event) }
+
+        if let event = gossip.event {
+            machines.cancel(event)
+        }
+
         gossip.event = next.map { machines.schedule(at: $0) { [unowned self] in gossipDue() } }
         gossip.eventAt = next
     }

@@ -8,71 +8,126 @@ extension Cluster {
     private static let joinPollInterval = Duration.milliseconds(100)
 
     /// Joins an agent to the agent that listens at an address. Calls `proceed` with the error, or with nil.
-    func join(_ agent: Agent, at address: String, wan: Bool, then proceed: @escaping (ConsulError?) -> Void) {
+    func join(
+        _ agent: Agent,
+        at address: String,
+        wan: Bool,
+        then proceed: @escaping (ConsulError?) -> Void
+    ) {
         contact(agent, at: address, wan: wan) { proceed($0.map { .internal(GoMultiError.text([$0])) }) }
     }
 
     /// Does the same, but calls `proceed` with the bare reason for a failure.
-    func contact(_ agent: Agent, at address: String, wan: Bool, then proceed: @escaping (String?) -> Void) {
+    func contact(
+        _ agent: Agent,
+        at address: String,
+        wan: Bool,
+        then proceed: @escaping (String?) -> Void
+    ) {
         let port = wan ? agent.identity.serfWANPort : agent.identity.serfLANPort
         // The machine may know names that the simulation does not.
         let isForeign = requests.meetsProcesses && !address.isEmpty
         let foreign = isForeign ? address.contains(":") ? address : address.withPort(port) : nil
         let resolved: String?
-        do { resolved = try resolve(address, port: port) } catch {
+
+        do {
+            resolved = try resolve(address, port: port)
+        } catch {
             return proceed("Failed to resolve \(address): \(error.message)")
         }
+
         guard let target = resolved ?? foreign else {
             return proceed("Failed to resolve \(address): lookup \(address.prefix { $0 != ":" }): no such host")
         }
+
         let contact = listener(at: target, wan: wan)
-        func fail(_ reason: String) { proceed("Failed to join \(target): \(reason)") }
+        func fail(_ reason: String) {
+            proceed("Failed to join \(target): \(reason)")
+        }
+
         // A new process may listen where one has ended.
         if requests.meetsProcesses, contact.map(hasProcessEnded) ?? true {
             let number = requests.awaitReport(at: agent.number) { reason in
                 guard let reason else { return proceed(nil) }
+
                 let isUnknown = reason.hasPrefix("lookup ")
-                if isUnknown { proceed("Failed to resolve \(address): \(reason)") } else { fail(reason) }
+                if isUnknown {
+                    proceed("Failed to resolve \(address): \(reason)")
+                } else {
+                    fail(reason)
+                }
             }
+
             return effects.append(.meet(number, agent: agent.number, address: target, wan ? .wan : .lan))
         }
+
         guard let contact, links[contact.machine] != .dead else {
             return fail("dial tcp \(target): connect: connection refused")
         }
-        if contact === agent { return proceed(nil) }
+
+        if contact === agent {
+            return proceed(nil)
+        }
+
         let retry = { [unowned self] in self.contact(agent, at: address, wan: wan, then: proceed) }
-        guard links[contact.machine] == .running, links.carriesGossip(between: agent.machine, and: contact.machine)
+        guard links[contact.machine] == .running,
+            links.carriesGossip(between: agent.machine, and: contact.machine)
         else {
-            return awaitResponse(from: [contact], at: agent, until: now + Self.joinTimeout) { hasResponded in
-                if hasResponded { retry() } else { fail("dial tcp \(target): i/o timeout") }
+            return awaitResponse(
+                from: [contact],
+                at: agent,
+                until: now + Self.joinTimeout
+            ) { hasResponded in
+                if hasResponded {
+                    retry()
+                } else {
+                    fail("dial tcp \(target): i/o timeout")
+                }
             }
         }
+
         let datacenter = contact.identity.datacenter
         guard wan || datacenter == agent.identity.datacenter else {
             return fail("Member '\(contact.identity.nodeName)' part of wrong datacenter '\(datacenter)'")
         }
+
         if !gossip.areFederated(datacenter, agent.identity.datacenter) {
             gossip.federate(agent.identity.datacenter, with: datacenter)
         }
+
         var due = now
         gossip(of: agent, wan: wan) { due = $0.joined(agent.number, to: contact.number, at: $1) }
-        if due == now { return proceed(nil) }
+
+        if due == now {
+            return proceed(nil)
+        }
+
         // The request is answered once both know each other.
         resumeRequest(after: due - now + .milliseconds(1), at: agent) { [unowned self] in
-            if gossip.takeLostJoin(of: agent, wan: wan) { retry() } else { proceed(nil) }
+            if gossip.takeLostJoin(of: agent, wan: wan) {
+                retry()
+            } else {
+                proceed(nil)
+            }
         }
     }
 
     /// Lets a join wait until one of its frozen or unreachable contacts responds. Calls `proceed` with false if none
     /// does by the deadline.
     func awaitResponse(
-        from contacts: [Agent], at agent: Agent, until deadline: Instant, then proceed: @escaping (Bool) -> Void
+        from contacts: [Agent],
+        at agent: Agent,
+        until deadline: Instant,
+        then proceed: @escaping (Bool) -> Void
     ) {
         later(min(Self.joinPollInterval, deadline - now), at: agent) { [unowned self] in
             let hasResponded = contacts.contains { contact in
                 links[contact.machine] == .running && links.carriesGossip(between: agent.machine, and: contact.machine)
             }
-            if hasResponded || now >= deadline { return proceed(hasResponded) }
+            if hasResponded || now >= deadline {
+                return proceed(hasResponded)
+            }
+
             awaitResponse(from: contacts, at: agent, until: deadline, then: proceed)
         }
     }
@@ -91,39 +146,64 @@ extension Cluster {
     }
 
     /// Returns true if an agent is dead, and no fault is the reason. In a shared world, its real process has ended.
-    func hasProcessEnded(_ agent: Agent) -> Bool { links[agent.machine] == .dead && !agent.faults.isDown }
+    func hasProcessEnded(_ agent: Agent) -> Bool {
+        links[agent.machine] == .dead && !agent.faults.isDown
+    }
 
     /// Returns the agent that listens there for gossip, or a dead one that did.
     private func listener(at target: String, wan: Bool) -> Agent? {
         let owners = agents.filter { other in
             let identity = other.identity
             guard !wan || identity.isServer else { return false }
-            if wan { return "\(identity.wanAddress):\(identity.serfWANPort)" == target }
+            if wan {
+                return "\(identity.wanAddress):\(identity.serfWANPort)" == target
+            }
             return "\(identity.address):\(identity.serfLANPort)" == target
         }
+
         return owners.first { links[$0.machine] != .dead } ?? owners.last
     }
 
     /// Resolves an address to `ip:port`. Returns nil for unknown names: it only knows `localhost` and the agents.
     private func resolve(_ address: String, port: Int) throws(FormatError) -> String? {
-        if address.utf8.first == UInt8(ascii: "[") { return address }
-        if address.contains(":") && IPAddress(address) != nil { return "[\(address)]:\(port)" }
+        if address.utf8.first == UInt8(ascii: "[") {
+            return address
+        }
+        if address.contains(":") && IPAddress(address) != nil {
+            return "[\(address)]:\(port)"
+        }
+
         let parts = address.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
         let host = String(parts[0])
-        if host.isEmpty { return nil }
+        if host.isEmpty {
+            return nil
+        }
+
         let target = parts.count == 2 ? String(parts[1]) : String(port)
         _ = try GoNumber.uint(target, bits: 16)
-        if IPAddress(host) != nil { return "\(host):\(target)" }
-        if host == "localhost" { return "127.0.0.1:\(target)" }
+
+        if IPAddress(host) != nil {
+            return "\(host):\(target)"
+        }
+        if host == "localhost" {
+            return "127.0.0.1:\(target)"
+        }
+
         let named = agents.first { $0.identity.nodeName == host || $0.name == host }
         return named.map { "\($0.identity.address):\(target)" }
     }
 
     /// Marks a member as left in its datacenter's pool and, if it is a server, in the WAN pool.
     func forceLeave(_ subject: Agent, by agent: Agent, prune: Bool, onlyWAN: Bool = false) {
-        if !onlyWAN { gossip(of: agent) { $0.forcedToLeave(subject.number, by: agent.number, prune: prune, at: $1) } }
+        if !onlyWAN {
+            gossip(of: agent) { $0.forcedToLeave(subject.number, by: agent.number, prune: prune, at: $1) }
+        }
+
         guard agent.identity.isServer, subject.identity.isServer else { return }
-        gossip(of: agent, wan: true) { $0.forcedToLeave(subject.number, by: agent.number, prune: prune, at: $1) }
+
+        gossip(of: agent, wan: true) {
+            $0.forcedToLeave(subject.number, by: agent.number, prune: prune, at: $1)
+        }
     }
 
     /// A member whose name matches that of a `force-leave` request, ignoring case.
@@ -141,11 +221,16 @@ extension Cluster {
         for member in agents where !onlyWAN && member.identity.nodeName.isSameName(as: name) {
             guard member.identity.datacenter == agent.identity.datacenter,
                 memberStatus(of: member, seenBy: agent) != .none
-            else { continue }
+            else {
+                continue
+            }
+
             let isExact = member.identity.nodeName.hasSameBytes(as: name)
             targets.append(ForceLeaveTarget(member: member, isInWAN: false, isExact: isExact))
         }
+
         guard agent.identity.isServer else { return targets }
+
         let suffix = "." + agent.identity.datacenter
         let wanName = onlyWAN || name.hasSuffix(suffix) ? name : name + suffix
         for member in agents where member.identity.isServer && member.wanMember.name.isSameName(as: wanName) {
@@ -153,10 +238,13 @@ extension Cluster {
             let isExact = member.wanMember.name.hasSameBytes(as: wanName)
             targets.append(ForceLeaveTarget(member: member, isInWAN: true, isExact: isExact))
         }
+
         return targets
     }
 
-    var forceLeaveTime: Duration { random.gossip.duration(in: .milliseconds(1_000)..<(.milliseconds(1_300))) }
+    var forceLeaveTime: Duration {
+        random.gossip.duration(in: .milliseconds(1_000)..<(.milliseconds(1_300)))
+    }
 
     // MARK: Retry join
 
@@ -184,7 +272,10 @@ extension Cluster {
     func beginRetryJoin(_ agent: Agent) {
         for wan in agent.identity.isServer ? [false, true] : [false] {
             let plan = RetryJoin(agent.configuration.join, wan: wan)
-            if plan.addresses.isEmpty { continue }
+            if plan.addresses.isEmpty {
+                continue
+            }
+
             log(.info, AgentLog.Line("agent", "Joining cluster...", ["cluster": plan.cluster]), of: agent)
             // By then, the other agents of a new cluster have started.
             let delay = requests.meetsProcesses ? Duration.zero : .seconds(1)
@@ -194,15 +285,26 @@ extension Cluster {
 
     private func retryJoin(_ agent: Agent, _ plan: RetryJoin, attempt: Int) {
         let others = otherMembers(of: agent, wan: plan.isWAN)
-        if !others.isEmpty { return joined(agent, plan, count: others.count) }
-        var failures: [String] = [], open = plan.addresses.count
+        if !others.isEmpty {
+            return joined(agent, plan, count: others.count)
+        }
+
+        var failures: [String] = []
+        var open = plan.addresses.count
         for address in plan.addresses {
             contact(agent, at: address, wan: plan.isWAN) { [unowned self] failure in
                 open -= 1
-                if let failure { failures.append(failure) }
+                if let failure {
+                    failures.append(failure)
+                }
+
                 guard open == 0 else { return }
+
                 let count = plan.addresses.count - failures.count
-                if count > 0 { return joined(agent, plan, count: count) }
+                if count > 0 {
+                    return joined(agent, plan, count: count)
+                }
+
                 retryLater(agent, plan, attempt: attempt, GoMultiError.text(failures))
             }
         }
@@ -210,19 +312,29 @@ extension Cluster {
 
     private func joined(_ agent: Agent, _ plan: RetryJoin, count: Int) {
         let values: KeyValuePairs = ["cluster": plan.cluster, "num_agents": String(count)]
-        log(.info, AgentLog.Line("agent", "Join cluster completed. Synced with initial agents", values), of: agent)
+        log(
+            .info,
+            AgentLog.Line("agent", "Join cluster completed. Synced with initial agents", values),
+            of: agent
+        )
     }
 
     private func retryLater(_ agent: Agent, _ plan: RetryJoin, attempt: Int, _ error: String) {
         if plan.maxAttempts > 0 && attempt > plan.maxAttempts {
             let error = "agent: max join \(plan.cluster) retry exhausted, exiting"
             log(.error, AgentLog.Line("agent", "Retry join failed", ["error": error]), of: agent)
-            if agents.count == 1 || requests.meetsProcesses { effects.append(.stop(agent: agent.number, status: 1)) }
+            if agents.count == 1 || requests.meetsProcesses {
+                effects.append(.stop(agent: agent.number, status: 1))
+            }
             return
         }
+
         let values: KeyValuePairs = [
-            "cluster": plan.cluster, "retry_interval": GoDuration.format(plan.interval), "error": error,
+            "cluster": plan.cluster,
+            "retry_interval": GoDuration.format(plan.interval),
+            "error": error,
         ]
+
         log(.warn, AgentLog.Line("agent", "Join cluster failed, will retry", values), of: agent)
         later(max(plan.interval, .seconds(1)), at: agent) { [unowned self] in
             retryJoin(agent, plan, attempt: attempt + 1)

@@ -31,18 +31,23 @@ extension Cluster {
     /// The size in bytes at which a file is reduced to the members that are alive.
     private static let largestFile = 1 << 16
 
-    private func fileName(wan: Bool) -> String { wan ? "remote.snapshot" : "local.snapshot" }
+    private func fileName(wan: Bool) -> String {
+        wan ? "remote.snapshot" : "local.snapshot"
+    }
 
     /// Stores that an agent sees a member with another status.
     func keepMember(_ subject: Agent, seenBy observer: Agent, as status: Member.Status, wan: Bool) {
         guard requests.meetsProcesses else { return }
+
         let member = wan ? subject.wanMember : subject.member
         switch status {
         case .alive:
             let address = member.address.withPort(member.port)
             keep("alive: \(member.name) \(address)", of: observer, wan: wan)
-        case .left, .failed: keep("not-alive: \(member.name)", of: observer, wan: wan)
-        case .none, .leaving: break
+        case .left, .failed:
+            keep("not-alive: \(member.name)", of: observer, wan: wan)
+        case .none, .leaving:
+            break
         }
     }
 
@@ -55,14 +60,20 @@ extension Cluster {
     /// Stores that an agent leaves all pools, so that its next process stays away from the others.
     func keepLeave(of agent: Agent) {
         keep("leave", of: agent, wan: false)
-        if agent.identity.isServer { keep("leave", of: agent, wan: true) }
+        if agent.identity.isServer {
+            keep("leave", of: agent, wan: true)
+        }
     }
 
     private func keep(_ line: String, of agent: Agent, wan: Bool) {
         guard requests.meetsProcesses, !agent.configuration.isDevMode else { return }
+
         let name = fileName(wan: wan)
         var file = (agent.disk[.serf][name] ?? []) + line.utf8 + [UInt8(ascii: "\n")]
-        if file.count > Self.largestFile, line != "leave" { file = KnownMembers(file, rejoinsAfterLeave: false).file }
+        if file.count > Self.largestFile, line != "leave" {
+            file = KnownMembers(file, rejoinsAfterLeave: false).file
+        }
+
         let change = LocalFile.write(.serf, id: name, file)
         agent.disk.carryOut(change)
         effects.append(.file(agent: agent.number, change))
@@ -71,27 +82,35 @@ extension Cluster {
     /// Makes a new process look for the members that its agent knew (`serf.go handleRejoin`).
     func rejoinKnownMembers(_ agent: Agent) {
         guard requests.meetsProcesses else { return }
+
         for wan in agent.identity.isServer ? [false, true] : [false] {
             let file = agent.disk[.serf][fileName(wan: wan)] ?? []
             let known = KnownMembers(file, rejoinsAfterLeave: agent.configuration.join.rejoinAfterLeave)
             let own = wan ? agent.wanMember.name : agent.member.name
             let others = known.addresses.pairs.filter { !$0.key.hasSameBytes(as: own) }
+
             // In a new process, the shell must be ready first.
-            if !others.isEmpty { later(.zero, at: agent) { [unowned self] in rejoin(others[...], agent, wan: wan) } }
+            if !others.isEmpty {
+                later(.zero, at: agent) { [unowned self] in rejoin(others[...], agent, wan: wan) }
+            }
         }
     }
 
     private func rejoin(_ members: ArraySlice<(key: String, value: String)>, _ agent: Agent, wan: Bool) {
         guard otherMembers(of: agent, wan: wan).isEmpty else { return }
+
         let part = "agent.\(agent.kind).serf.\(wan ? "wan" : "lan")"
         guard let member = members.first else {
             let words = "serf: Failed to re-join any previously known node"
             return log(.warn, AgentLog.Line(part, words), of: agent)
         }
+
         let name = "previously known node: \(member.key): \(member.value)"
         log(.info, AgentLog.Line(part, "serf: Attempting re-join to \(name)"), of: agent)
         contact(agent, at: member.value, wan: wan) { [unowned self] failure in
-            if failure != nil { return rejoin(members.dropFirst(), agent, wan: wan) }
+            if failure != nil {
+                return rejoin(members.dropFirst(), agent, wan: wan)
+            }
             log(.info, AgentLog.Line(part, "serf: Re-joined to \(name)"), of: agent)
         }
     }

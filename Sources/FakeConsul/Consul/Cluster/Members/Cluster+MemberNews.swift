@@ -5,11 +5,20 @@ extension Cluster {
     /// Reacts to a member's new status at an observer: logs it and, on the leader, updates the catalog and the Raft
     /// group.
     func react(of observer: Agent, to subject: Agent, being status: Member.Status) {
-        if observer.isFollowed { noteMember(subject, seenBy: observer, as: status) }
+        if observer.isFollowed {
+            noteMember(subject, seenBy: observer, as: status)
+        }
+
         guard let server = observer.server else { return }
-        if status == .alive, subject.identity.isServer, server.raft.log.isEmpty, hasExpectedServers(observer) {
+
+        if status == .alive,
+            subject.identity.isServer,
+            server.raft.log.isEmpty,
+            hasExpectedServers(observer)
+        {
             bootstrapIfComplete(observer)
         }
+
         server.leadership?.forEachDuty { $0.memberChanged(subject.identity, to: status) }
     }
 
@@ -18,10 +27,16 @@ extension Cluster {
     func react(of observer: Agent, toUpdateOf subject: Agent, wan: Bool) {
         let name = wan ? subject.wanMember.name : subject.identity.nodeName
         let network = wan ? "wan" : "lan"
-        if observer.configuration.isObserved { observer.metrics.count(.serfMember, ["update", network], at: now) }
+        if observer.configuration.isObserved {
+            observer.metrics.count(.serfMember, ["update", network], at: now)
+        }
+
         let part = "agent.\(observer.kind).serf.\(network)"
         log(.info, AgentLog.Line(part, "serf: EventMemberUpdate: \(name)"), of: observer)
-        if !wan { observer.server?.leadership?.forEachDuty { $0.memberChanged(subject.identity, to: .alive) } }
+
+        if !wan {
+            observer.server?.leadership?.forEachDuty { $0.memberChanged(subject.identity, to: .alive) }
+        }
     }
 
     /// Returns true if a server sees all the servers that it waits for.
@@ -35,8 +50,14 @@ extension Cluster {
     }
 
     /// Logs a member's new status as serf does, and what a server's status means for the agent.
-    func noteMember(_ subject: Agent, seenBy observer: Agent, as status: Member.Status, wan: Bool = false) {
+    func noteMember(
+        _ subject: Agent,
+        seenBy observer: Agent,
+        as status: Member.Status,
+        wan: Bool = false
+    ) {
         guard observer.configuration.isObserved else { return }
+
         let event: String
         switch status {
         case .alive: event = "Join"
@@ -45,15 +66,24 @@ extension Cluster {
         case .none: event = "Reap"
         case .leaving: return
         }
+
         let identity = subject.identity
         let name = identity.nodeName + (wan ? ".\(identity.datacenter)" : "")
         let words = "serf: EventMember\(event): \(name) \(identity.address)"
-        log(.info, AgentLog.Line("agent.\(observer.kind).serf.\(wan ? "wan" : "lan")", words), of: observer)
+        log(
+            .info,
+            AgentLog.Line("agent.\(observer.kind).serf.\(wan ? "wan" : "lan")", words),
+            of: observer
+        )
+
         guard identity.isServer, !wan else { return }
+
         let isNew = status == .alive
         let message =
             observer.identity.isServer
-            ? (isNew ? "Adding LAN server" : "Removing LAN server") : (isNew ? "adding server" : "removing server")
+            ? (isNew ? "Adding LAN server" : "Removing LAN server")
+            : (isNew ? "adding server" : "removing server")
+
         let server = "\(name) (Addr: tcp/\(identity.serverAddress)) (DC: \(identity.datacenter))"
         log(.info, AgentLog.Line("agent.\(observer.kind)", message, ["server": server]), of: observer)
     }
@@ -63,8 +93,10 @@ extension Cluster {
         note(.saw(agent: observer.number, member: subject.number, status))
         // A leaving server still answers, so it stays in the list.
         guard subject.identity.isServer, subject !== observer, status != .leaving else { return }
+
         if subject.identity.datacenter == observer.identity.datacenter {
             guard observer.server == nil else { return }
+
             if status == .alive {
                 let isFirst = observer.servers.isEmpty
                 observer.servers.add(subject.number)
@@ -79,13 +111,19 @@ extension Cluster {
     func updateRemoteServers(of observer: Agent, after subject: Agent, became status: Member.Status) {
         let datacenter = subject.identity.datacenter
         guard observer.server != nil, datacenter != observer.identity.datacenter else { return }
+
         switch status {
-        case .alive: addRemoteServer(subject, at: observer)
-        case .failed: observer.remoteServers[datacenter]?.failed(subject.number)
-        case .leaving: break
+        case .alive:
+            addRemoteServer(subject, at: observer)
+        case .failed:
+            observer.remoteServers[datacenter]?.failed(subject.number)
+        case .leaving:
+            break
         case .none, .left:
             observer.remoteServers[datacenter]?.remove(subject.number)
-            if observer.remoteServers[datacenter]?.isEmpty == true { observer.remoteServers[datacenter] = nil }
+            if observer.remoteServers[datacenter]?.isEmpty == true {
+                observer.remoteServers[datacenter] = nil
+            }
         }
     }
 
@@ -94,37 +132,59 @@ extension Cluster {
     /// (`consul agent/consul/server_serf.go maybeBootstrap`).
     func bootstrapIfComplete(_ agent: Agent) {
         guard let server = agent.server, server.raft.log.isEmpty else { return }
+
         let expected = agent.configuration.expectedServers
         let peers = serverAgents.filter { peer in
             peer.identity.datacenter == agent.identity.datacenter
                 && (peer === agent || memberStatus(of: peer, seenBy: agent) == .alive)
         }
-        if peers.contains(where: { $0 !== agent && $0.server?.raft.term ?? 0 > 1 }) { return }
-        guard peers.count >= expected else { return bootstrap(agent, after: .seconds(1)) }
-        let members = peers.compactMap { peer in
-            peer.server.map { RaftServer(suffrage: .voter, id: $0.id, address: peer.identity.serverAddress) }
+
+        if peers.contains(where: { $0 !== agent && $0.server?.raft.term ?? 0 > 1 }) {
+            return
         }
+
+        guard peers.count >= expected else { return bootstrap(agent, after: .seconds(1)) }
+
+        let members = peers.compactMap { peer in
+            peer.server.map {
+                RaftServer(suffrage: .voter, id: $0.id, address: peer.identity.serverAddress)
+            }
+        }
+
         tell(agent) { try? $0.bootstrap(RaftConfiguration(servers: members)) }
     }
 
     func bootstrap(_ agent: Agent, after delay: Duration) {
-        machines.schedule(at: now + delay, on: agent.machine) { [unowned self] in bootstrapIfComplete(agent) }
+        machines.schedule(at: now + delay, on: agent.machine) { [unowned self] in
+            bootstrapIfComplete(agent)
+        }
     }
 
     /// A member that comes back within this time flaps (serf's `FlapTimeout`).
     private static let flapTimeout = Duration.seconds(60)
 
     /// Counts a new status of a member, as another member of the gossip pool sees it.
-    func countMember(_ subject: Agent, seenBy observer: Agent, as status: Member.Status, network: String) {
+    func countMember(
+        _ subject: Agent,
+        seenBy observer: Agent,
+        as status: Member.Status,
+        network: String
+    ) {
         guard observer.configuration.isObserved else { return }
         // An agent's own start is counted when its process starts.
-        if subject === observer { return }
+        if subject === observer {
+            return
+        }
+
         let isLAN = network == "lan"
         switch status {
         case .alive:
             observer.metrics.joined(network, at: now)
             observer.metrics.set(isLAN ? .inLAN : .inWAN, true, at: now)
-            if isLAN, let failed = observer.metrics.failures[subject.number], now - failed < Self.flapTimeout {
+            if isLAN,
+                let failed = observer.metrics.failures[subject.number],
+                now - failed < Self.flapTimeout
+            {
                 observer.metrics.count(.serfMember, ["flap", network], at: now)
             }
         case .failed:
@@ -132,10 +192,15 @@ extension Cluster {
             observer.metrics.count(.memberlistMessage, ["suspect", network], at: now)
             observer.metrics.count(.memberlistMessage, ["dead", network], at: now)
             observer.metrics.count(.memberlistDegraded, ["probe", network], by: 2, at: now)
-            if isLAN { observer.metrics.failures[subject.number] = now }
-        case .left: observer.metrics.count(.serfMember, ["left", network], at: now)
-        case .none, .leaving: return
+            if isLAN {
+                observer.metrics.failures[subject.number] = now
+            }
+        case .left:
+            observer.metrics.count(.serfMember, ["left", network], at: now)
+        case .none, .leaving:
+            return
         }
+
         if !observer.configuration.isDevMode {
             observer.metrics.measure(MetricsKey(.serfSnapshotLine, [network]), since: now, at: now)
         }
@@ -146,8 +211,14 @@ extension Cluster {
         agent.metrics.count(.serfEvents, ["lan"], at: now)
         agent.metrics.count(.serfEvent, [name, "lan"], at: now)
         guard agent.metrics.isOngoing(.inLAN) else { return }
+
         for direction in ["received", "sent"] {
-            agent.metrics.count(.serfMessages, [direction, "lan"], by: Double(name.utf8.count + 12), at: now)
+            agent.metrics.count(
+                .serfMessages,
+                [direction, "lan"],
+                by: Double(name.utf8.count + 12),
+                at: now
+            )
         }
     }
 }

@@ -8,7 +8,9 @@ extension Cluster {
         let datacenter = server.identity.datacenter
         let isFirst = agent.remoteServers[datacenter] == nil
         agent.remoteServers[datacenter, default: ServerList()].add(server.number)
-        if isFirst { scheduleRebalance(of: datacenter, at: agent, time: now + ServerList.minRebalanceDelay) }
+        if isFirst {
+            scheduleRebalance(of: datacenter, at: agent, time: now + ServerList.minRebalanceDelay)
+        }
     }
 
     /// Restarts the timers of a cluster that has settled in the past, so that it behaves like one that has just formed.
@@ -17,7 +19,11 @@ extension Cluster {
         let age = Duration.seconds(10)
         for agent in serverAgents {
             for datacenter in agent.remoteServers.keys.sorted() {
-                scheduleRebalance(of: datacenter, at: agent, time: now + ServerList.minRebalanceDelay - age)
+                scheduleRebalance(
+                    of: datacenter,
+                    at: agent,
+                    time: now + ServerList.minRebalanceDelay - age
+                )
             }
         }
     }
@@ -33,13 +39,26 @@ extension Cluster {
     private func scheduleRebalance(of datacenter: String, at agent: Agent, time: Instant) {
         agent.remoteServers[datacenter]?.rebalanceAt = time
         later(time - now, at: agent) { [unowned self] in
-            guard var servers = agent.remoteServers[datacenter], servers.rebalanceAt == time else { return }
+            guard var servers = agent.remoteServers[datacenter],
+                servers.rebalanceAt == time
+            else {
+                return
+            }
+
             servers.shuffle(using: &random.remoteServers)
             ping(servers.order[...], from: agent) { [unowned self] healthy in
                 // The datacenter may have left meanwhile, and may have joined again with a new timer.
-                guard var current = agent.remoteServers[datacenter], current.rebalanceAt == time else { return }
+                guard var current = agent.remoteServers[datacenter],
+                    current.rebalanceAt == time
+                else {
+                    return
+                }
+
                 current.isOffline = healthy == nil
-                if let healthy { current.prefer(healthy) }
+                if let healthy {
+                    current.prefer(healthy)
+                }
+
                 agent.remoteServers[datacenter] = current
                 let delay = ServerList.minRebalanceDelay + random.remoteServers.duration(upTo: .seconds(60))
                 scheduleRebalance(of: datacenter, at: agent, time: now + delay)
@@ -48,13 +67,26 @@ extension Cluster {
     }
 
     /// Pings servers one after the other. The closure gets the first that responds, or nil.
-    private func ping(_ servers: ArraySlice<Int>, from agent: Agent, completed: @escaping (Int?) -> Void) {
+    private func ping(
+        _ servers: ArraySlice<Int>,
+        from agent: Agent,
+        completed: @escaping (Int?) -> Void
+    ) {
         guard let number = servers.first else { return completed(nil) }
+
         let target = agents[number]
         // A healthy federation needs no simulated calls.
-        if isHeard(target, by: agent), target.faults.gray == nil { return completed(number) }
+        if isHeard(target, by: agent), target.faults.gray == nil {
+            return completed(number)
+        }
+
         let caller = Caller.itself(agent, id: requests.takeInternalID(), purpose: "ping", at: now)
-        rpc.call(target, from: agent, for: caller, timeout: agent.configuration.limits.rpcClientTimeout) { reply in
+        rpc.call(
+            target,
+            from: agent,
+            for: caller,
+            timeout: agent.configuration.limits.rpcClientTimeout
+        ) { reply in
             reply(.success(SharedReply(.empty)))
         } complete: { [unowned self] outcome in
             switch outcome {

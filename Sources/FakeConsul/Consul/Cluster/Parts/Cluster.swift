@@ -75,9 +75,15 @@ final class Cluster {
     private static let traceLength = 10_000
 
     init(
-        seed: UInt64, startingAt now: Instant, reactions: RaftReactions, mesh: ServiceMesh, journal: Journal = Journal()
+        seed: UInt64,
+        startingAt now: Instant,
+        reactions: RaftReactions,
+        mesh: ServiceMesh,
+        journal: Journal = Journal()
     ) {
-        (self.reactions, self.mesh, self.journal) = (reactions, mesh, journal)
+        self.reactions = reactions
+        self.mesh = mesh
+        self.journal = journal
         trace = Trace(start: now, keeping: Self.traceLength)
         random = RandomStreams(seed: seed)
         var tokens = random.fork("simulation token")
@@ -103,16 +109,29 @@ final class Cluster {
     /// passes the time of a message.
     func resumeRequest(after delay: Duration, at agent: Agent, _ work: @escaping () -> Void) {
         let incarnation = agent.incarnation
-        machines.send(to: agent.machine, after: delay) { if agent.incarnation == incarnation { work() } }
+        machines.send(to: agent.machine, after: delay) {
+            if agent.incarnation == incarnation {
+                work()
+            }
+        }
     }
 
-    func takeEffects() -> [Effect] { effects.takeAll() }
+    func takeEffects() -> [Effect] {
+        effects.takeAll()
+    }
 
     func add(_ agent: Agent) {
-        precondition(agent.number == agents.count, "agent \(agent.number) added as number \(agents.count)")
+        precondition(
+            agent.number == agents.count,
+            "agent \(agent.number) added as number \(agents.count)"
+        )
+
         agents.append(agent)
         agentsByNode[CatalogKey.of(agent.identity.nodeName), default: []].append(agent.number)
-        if agent.identity.isServer { serverAgents.append(agent) }
+
+        if agent.identity.isServer {
+            serverAgents.append(agent)
+        }
     }
 
     /// Adds an observation to the trace and passes it to the observer.
@@ -121,7 +140,9 @@ final class Cluster {
         observer?(observation)
     }
 
-    func noteInTrace(_ observation: Observation) { trace.record(observation, at: now) }
+    func noteInTrace(_ observation: Observation) {
+        trace.record(observation, at: now)
+    }
 }
 
 /// The reactions to news from Raft nodes. `Consensus` calls these closures, because the parts that react build on it.
@@ -174,5 +195,7 @@ struct RandomStreams {
     }
 
     /// Returns a new stream. Its name determines the numbers.
-    func fork(_ name: String) -> SeededRandom { root.fork(name) }
+    func fork(_ name: String) -> SeededRandom {
+        root.fork(name)
+    }
 }

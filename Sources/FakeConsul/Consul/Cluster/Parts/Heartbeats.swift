@@ -4,7 +4,9 @@
 ///
 /// Clients live in real time, so they have no chance to send any. With `keep` or `all`, the simulation renews for them.
 public struct Heartbeats: Hashable, Sendable {
-    enum Clients: String, CaseIterable, Sendable { case lapse, keep, all }
+    enum Clients: String, CaseIterable, Sendable {
+        case lapse, keep, all
+    }
 
     let clients: Clients
     /// IDs or names of sessions and IDs of checks that are not renewed.
@@ -20,12 +22,16 @@ public struct Heartbeats: Hashable, Sendable {
     /// Like `keep`, but some clients are dead.
     ///
     /// - Parameter dead: the IDs or names of their sessions, and the IDs of their checks, such as `service:web`.
-    public static func keep(except dead: Set<String>) -> Heartbeats { Heartbeats(clients: .keep, dead: dead) }
+    public static func keep(except dead: Set<String>) -> Heartbeats {
+        Heartbeats(clients: .keep, dead: dead)
+    }
 
     /// Like `all`, but some clients are dead.
     ///
     /// - Parameter dead: the IDs or names of their sessions, and the IDs of their checks, such as `service:web`.
-    public static func all(except dead: Set<String>) -> Heartbeats { Heartbeats(clients: .all, dead: dead) }
+    public static func all(except dead: Set<String>) -> Heartbeats {
+        Heartbeats(clients: .all, dead: dead)
+    }
 }
 
 extension Heartbeats {
@@ -37,6 +43,7 @@ extension Heartbeats {
         guard clients != .lapse || dead.isEmpty else {
             throw FaultRefusal("dead: names clients only if heartbeats is keep or all")
         }
+
         self.init(clients: clients, dead: Set(dead))
     }
 
@@ -46,10 +53,16 @@ extension Heartbeats {
     package func json(advancingBy duration: Duration?) -> [UInt8] {
         var json = JSONWriter()
         json.object { json in
-            if let duration { json.member("by", duration) } else { json.member("to_next_event", true) }
+            if let duration {
+                json.member("by", duration)
+            } else {
+                json.member("to_next_event", true)
+            }
+
             json.member("heartbeats", clients.rawValue)
             json.member("dead", dead.sorted())
         }
+
         return json.bytes
     }
 }
@@ -76,9 +89,15 @@ struct HeartbeatBook {
     /// The agent through which a client last renewed each session, by session ID.
     private var renewals: [String: Int] = [:]
 
-    mutating func renewed(_ session: String, through agent: Int) { renewals[session] = agent }
+    mutating func renewed(_ session: String, through agent: Int) {
+        renewals[session] = agent
+    }
 
-    mutating func ended(_ session: String) { renewals[session] = nil }
+    mutating func ended(_ session: String) {
+        renewals[session] = nil
+    }
 
-    func agent(renewing session: String) -> Int? { renewals[session] }
+    func agent(renewing session: String) -> Int? {
+        renewals[session]
+    }
 }

@@ -38,10 +38,17 @@ final class Instance {
     var location: String { address.description(port: port) }
 
     init(
-        number: Int, of settings: InstanceSettings, name: String, agent: Int, at location: (IPAddress, Int),
+        number: Int,
+        of settings: InstanceSettings,
+        name: String,
+        agent: Int,
+        at location: (IPAddress, Int),
         now: Instant
     ) {
-        (self.number, self.settings, self.name, self.agent) = (number, settings, name, agent)
+        self.number = number
+        self.settings = settings
+        self.name = name
+        self.agent = agent
         (address, port) = location
         since = now
     }
@@ -53,6 +60,7 @@ final class Instance {
             let own: JSONMembers = ["instance": name, "service": settings.service, "address": location]
             response.body = Array((own.document.orderedJSON + "\n").utf8)
         }
+
         let isJSON = response.body.first == UInt8(ascii: "{")
         response.headers.add(.contentType, isJSON ? "application/json" : "text/plain; charset=utf-8")
         return response
@@ -64,7 +72,10 @@ struct CallCount {
     private(set) var count = 0
     private(set) var last: Instant?
 
-    mutating func add(at now: Instant) { (count, last) = (count + 1, now) }
+    mutating func add(at now: Instant) {
+        count = count + 1
+        last = now
+    }
 }
 
 /// All instances, and the addresses that they can have.
@@ -90,17 +101,34 @@ struct Instances {
     }
 
     /// The instance that listens at an address, or was the last one to do so.
-    func instance(at location: String) -> Instance? { byLocation[location] }
-    func named(_ name: String) -> Instance? { all.first { $0.name == name } }
-    func of(_ service: String) -> [Instance] { all.filter { $0.settings.service == service } }
+    func instance(at location: String) -> Instance? {
+        byLocation[location]
+    }
+
+    func named(_ name: String) -> Instance? {
+        all.first { $0.name == name }
+    }
+
+    func of(_ service: String) -> [Instance] {
+        all.filter { $0.settings.service == service }
+    }
 
     /// Adds an instance with the lowest free number of its service. It has no process yet.
     mutating func add(_ settings: InstanceSettings, name: String, agent: Int, now: Instant) -> Instance {
         let instance = Instance(
-            number: Instance.first + all.count, of: settings, name: name, agent: agent, at: freePlace(for: settings),
-            now: now)
+            number: Instance.first + all.count,
+            of: settings,
+            name: name,
+            agent: agent,
+            at: freePlace(for: settings),
+            now: now
+        )
+
         all.append(instance)
-        if settings.address == nil { ports.insert(settings.port) }
+        if settings.address == nil {
+            ports.insert(settings.port)
+        }
+
         byLocation[instance.location] = instance
         return instance
     }
@@ -120,7 +148,10 @@ struct Instances {
             lastPlaces[group, default: 0] += 1
             attempt += 1
             let location = place.0.description(port: place.1)
-            if byLocation[location].map({ !$0.exists || $0.location != location }) ?? true { return place }
+
+            if byLocation[location].map({ !$0.exists || $0.location != location }) ?? true {
+                return place
+            }
         }
     }
 }
@@ -138,14 +169,24 @@ struct InstancePlaces: Equatable, Sendable {
     var isValid: Bool { block <= UInt64(UInt32.max) - UInt64(Self.size) && (0...65_535).contains(port) }
 
     /// - Parameter attempt: the number of addresses that were found taken right before.
-    fileprivate func place(_ number: Int, attempt: Int, for settings: InstanceSettings) -> (IPAddress, Int) {
+    fileprivate func place(
+        _ number: Int,
+        attempt: Int,
+        for settings: InstanceSettings
+    ) -> (IPAddress, Int) {
         // Once all ports of the range are taken, those above follow.
         let shared = { (address: IPAddress, first: Int, range: Int) in
             (address, (first - 1 + (attempt < range ? number % range : attempt)) % 65_535 + 1)
         }
-        if let address = settings.address { return shared(address, settings.port, settings.spread) }
+        if let address = settings.address {
+            return shared(address, settings.port, settings.spread)
+        }
+
         // The last of these ports is the next simulation's lock.
-        if port > 0 { return shared(IPAddress(v4: UInt32(block)), port, InstanceSettings.mostInstances - 1) }
+        if port > 0 {
+            return shared(IPAddress(v4: UInt32(block)), port, InstanceSettings.mostInstances - 1)
+        }
+
         // Without those that end in .0 or .255.
         let place = number % (Self.size / 256 * 254)
         return (IPAddress(v4: UInt32(block) + UInt32((place / 254) << 8 + place % 254 + 1)), settings.port)

@@ -12,7 +12,11 @@ final class Leadership {
     private var duties: [any LeaderDuty] = []
 
     init(
-        of agent: Agent, _ server: Server, in cluster: Cluster, since: Instant, duties: (Leadership) -> [any LeaderDuty]
+        of agent: Agent,
+        _ server: Server,
+        in cluster: Cluster,
+        since: Instant,
+        duties: (Leadership) -> [any LeaderDuty]
     ) {
         self.cluster = cluster
         self.agent = agent
@@ -28,17 +32,27 @@ final class Leadership {
     }
 
     func end() {
-        for duty in duties { duty.end() }
+        for duty in duties {
+            duty.end()
+        }
         isOver = true
     }
 
     func forEachDuty(_ body: (any LeaderDuty) -> Void) {
-        whileLeading { for duty in duties where !isOver { body(duty) } }
+        whileLeading {
+            for duty in duties where !isOver {
+                body(duty)
+            }
+        }
     }
 
     /// Runs the body if the duties have begun. The leadership may end meanwhile, for example because a full disk makes
     /// the server step down.
-    private func whileLeading(_ body: () -> Void) { if isEstablished, !isOver { withExtendedLifetime(self, body) } }
+    private func whileLeading(_ body: () -> Void) {
+        if isEstablished, !isOver {
+            withExtendedLifetime(self, body)
+        }
+    }
 
     /// Returns a callback that does nothing once the leadership has ended.
     func ifStillLeading<Value>(_ body: @escaping (Value) -> Void) -> (Value) -> Void {
@@ -50,7 +64,11 @@ final class Leadership {
     var aclReplicator: ACLReplicator? { duty() }
 
     func duty<Duty: LeaderDuty>() -> Duty? {
-        for duty in duties { if let found = duty as? Duty { return found } }
+        for duty in duties {
+            if let found = duty as? Duty {
+                return found
+            }
+        }
         return nil
     }
 }

@@ -38,7 +38,8 @@ enum Observation: TraceEvent {
         case .process(let agent, let condition):
             write("process", agent, to: &line)
             line.text(condition.rawValue)
-        case .asked(let agent): write("asked", agent, to: &line)
+        case .asked(let agent):
+            write("asked", agent, to: &line)
         case .answered(let agent, let status):
             write("answered", agent, to: &line)
             line.number(status)
@@ -46,7 +47,9 @@ enum Observation: TraceEvent {
             line.word(isOver ? "healed" : "fault")
             line.text(fault.id.description)
             line.text(fault.fault.kind)
-            for agent in fault.agents { line.number(agent) }
+            for agent in fault.agents {
+                line.number(agent)
+            }
         }
     }
 

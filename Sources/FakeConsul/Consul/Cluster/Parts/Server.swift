@@ -79,7 +79,9 @@ final class Server {
     }
 
     /// Returns the number of entries that the process had written to its log by a time.
-    func entriesSinceStart(by time: Instant) -> Int { max(0, Int(raft.log.lastIndex(by: time)) - Int(firstEntry)) }
+    func entriesSinceStart(by time: Instant) -> Int {
+        max(0, Int(raft.log.lastIndex(by: time)) - Int(firstEntry))
+    }
 
     /// Returns the number of entries that the process had read from its log by a time.
     ///
@@ -90,7 +92,9 @@ final class Server {
 
     /// Returns the time since this server last heard from a leader. It is zero before any contact, and on the leader
     /// itself, whose node need not be copied for that.
-    func lastContact(at now: Instant) -> Duration { isLeader ? .zero : raft.silence(at: now) ?? .zero }
+    func lastContact(at now: Instant) -> Duration {
+        isLeader ? .zero : raft.silence(at: now) ?? .zero
+    }
 }
 
 /// The states after the latest entries, from the servers that applied them first.
@@ -102,13 +106,15 @@ struct AppliedSteps {
     private var entries: [Entry] = []
 
     func step(at index: LogIndex, term: Term, in group: RaftConfiguration) -> StateStore.Step? {
-        entries.indices.last {
-            entries[$0].index == index && entries[$0].term == term && group.contains(entries[$0].server)
-        }.map { entries[$0].step }
+        entries.indices
+            .last { entries[$0].index == index && entries[$0].term == term && group.contains(entries[$0].server) }
+            .map { entries[$0].step }
     }
 
     mutating func add(_ entry: Entry) {
-        if entries.count == Self.capacity { entries.removeFirst() }
+        if entries.count == Self.capacity {
+            entries.removeFirst()
+        }
         entries.append(entry)
     }
 }
@@ -120,14 +126,20 @@ struct Backlog {
 
     var isEmpty: Bool { marks.isEmpty }
 
-    mutating func append(upTo index: LogIndex, at now: Instant) { marks.append((index, now)) }
+    mutating func append(upTo index: LogIndex, at now: Instant) {
+        marks.append((index, now))
+    }
 
     /// Returns the last index that was committed before a time, or zero.
-    func index(committedBefore time: Instant) -> LogIndex { marks.last { $0.since <= time }?.index ?? 0 }
+    func index(committedBefore time: Instant) -> LogIndex {
+        marks.last { $0.since <= time }?.index ?? 0
+    }
 
     var last: LogIndex { marks.last?.index ?? 0 }
 
-    mutating func applied(upTo index: LogIndex) { marks.removeAll { $0.index <= index } }
+    mutating func applied(upTo index: LogIndex) {
+        marks.removeAll { $0.index <= index }
+    }
 }
 
 /// The work that Raft's main thread leaves undone while it writes to a slow disk.
@@ -166,23 +178,33 @@ extension Cluster {
     /// are counted when metrics are requested.
     func takeUsage(of agent: Agent) {
         guard agent.configuration.isObserved, let server = agent.server else { return }
+
         server.usage.catchUp(to: now) {
             let datacenter = agent.identity.datacenter
             let alive = agents.filter {
                 $0.identity.datacenter == datacenter && memberStatus(of: $0, seenBy: agent) == .alive
             }
+
             // The closure below must not keep the agents, which keep the server.
-            let servers = alive.count { $0.identity.isServer }, clients = alive.count - servers
-            let (catalog, entries) = (server.store.catalog, server.store.configEntries)
-            let (keys, peerings) = (server.store.kv.pairs.count, server.store.peerings.all.count)
+            let servers = alive.count { $0.identity.isServer }
+            let clients = alive.count - servers
+            let catalog = server.store.catalog
+            let entries = server.store.configEntries
+            let keys = server.store.kv.pairs.count
+            let peerings = server.store.peerings.all.count
             let release = server.store.release
             let kinds = ConfigKind.all(release).map(\.rawValue) + ConfigKind.ofEnterprise(release)
             return {
                 var watch = WatchSet(isRecording: false)
                 let counts = Dictionary(grouping: entries.all, by: \.kind.rawValue).mapValues(\.count)
                 return Usage(
-                    services: catalog.usage(watch: &watch).value, keys: keys, peerings: peerings,
-                    configEntries: kinds.map { (kind: $0, count: counts[$0] ?? 0) }, servers: servers, clients: clients)
+                    services: catalog.usage(watch: &watch).value,
+                    keys: keys,
+                    peerings: peerings,
+                    configEntries: kinds.map { (kind: $0, count: counts[$0] ?? 0) },
+                    servers: servers,
+                    clients: clients
+                )
             }
         }
     }

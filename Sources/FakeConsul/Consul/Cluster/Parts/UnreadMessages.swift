@@ -23,24 +23,36 @@ struct UnreadMessages {
 
     mutating func add(_ message: RaftMessage<Command>, from source: ServerID) {
         guard let kind = Self.kind(of: message) else { return }
-        let isSameKind = { (entry: Entry) in entry.source == source && Self.kind(of: entry.message) == kind }
+
+        let isSameKind = { (entry: Entry) in
+            entry.source == source && Self.kind(of: entry.message) == kind
+        }
         switch kind {
         case .entries(let term):
             entries.removeAll { entry in
-                guard entry.source == source, case .entries(let earlier)? = Self.kind(of: entry.message) else {
+                guard entry.source == source,
+                    case .entries(let earlier)? = Self.kind(of: entry.message)
+                else {
                     return false
                 }
                 return earlier < term
             }
-            if entries.count(where: isSameKind) >= Self.maxAppendsInFlight { return }
-        case .heartbeat, .voteRequest, .timeoutNow: entries.removeAll(where: isSameKind)
+            if entries.count(where: isSameKind) >= Self.maxAppendsInFlight {
+                return
+            }
+        case .heartbeat, .voteRequest, .timeoutNow:
+            entries.removeAll(where: isSameKind)
         // The frozen server sends no more requests, so these are limited.
-        case .reply: break
+        case .reply:
+            break
         }
+
         entries.append((message, source))
     }
 
-    mutating func takeAll() -> [Entry] { entries.takeAll() }
+    mutating func takeAll() -> [Entry] {
+        entries.takeAll()
+    }
 
     /// Returns nil for a snapshot, which does not fit in a socket's buffer. The leader sends it again.
     private static func kind(of message: RaftMessage<Command>) -> Kind? {

@@ -15,21 +15,30 @@ final class AgentAccess: RunningAgent {
     var now: Instant { cluster.now }
     var identity: AgentIdentity { agent.identity }
     var configuration: AgentConfiguration { agent.configuration }
+
     var random: RandomStreams {
         get { cluster.random }
         set { cluster.random = newValue }
     }
 
-    @discardableResult func later(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
+    @discardableResult
+    func later(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
         cluster.machines.later(delay, at: agent, work)
     }
 
-    func cancel(_ event: EventID) { cluster.machines.cancel(event) }
+    func cancel(_ event: EventID) {
+        cluster.machines.cancel(event)
+    }
 
-    func log(_ level: LogLevel, _ line: AgentLog.Line) { cluster.log(level, line, of: agent) }
+    func log(_ level: LogLevel, _ line: AgentLog.Line) {
+        cluster.log(level, line, of: agent)
+    }
 
     func readKey(
-        _ key: KVKey, _ consistency: ConsistencyMode, _ purpose: String, _ completed: @escaping Completion<[UInt8]?>
+        _ key: KVKey,
+        _ consistency: ConsistencyMode,
+        _ purpose: String,
+        _ completed: @escaping Completion<[UInt8]?>
     ) {
         cluster.read(from: agent, as: agent.tokens.agentOrUser, purpose, consistency: consistency) {
             (read) throws(ConsulError) in
@@ -51,26 +60,39 @@ final class AgentAccess: RunningAgent {
         let update = NodeCoordinate(node: agent.identity.nodeName, coordinate: coordinate)
         let token = agent.tokens.agentOrUser
         cluster.write(
-            from: agent, as: token, "coordinate", { (view) throws(ConsulError) in try view.take(update) },
-            completed: completed)
+            from: agent,
+            as: token,
+            "coordinate",
+            { (view) throws(ConsulError) in try view.take(update) },
+            completed: completed
+        )
     }
 
     func run(_ command: RemoteCommand) -> CommandID? {
-        guard cluster.agents.reduce(0, { $0 + ($1.remoteExec?.count ?? 0) }) < Self.maxCommands else { return nil }
+        guard cluster.agents.reduce(0, { $0 + ($1.remoteExec?.count ?? 0) }) < Self.maxCommands else {
+            return nil
+        }
+
         cluster.lastCommand += 1
         let id = CommandID(number: cluster.lastCommand)
         order(.run(command), to: id)
         return id
     }
 
-    func order(_ order: CommandOrder, to command: CommandID) { cluster.effects.append(.command(command, order)) }
+    func order(_ order: CommandOrder, to command: CommandID) {
+        cluster.effects.append(.command(command, order))
+    }
 }
 
 extension Cluster {
     /// Passes on the shell's report about a command. Only the agent that runs the command knows its ID.
     func commandReported(_ id: CommandID, _ news: CommandNews) {
-        for agent in agents { agent.remoteExec?.reported(id, news) }
+        for agent in agents {
+            agent.remoteExec?.reported(id, news)
+        }
     }
 
-    func agent(of id: CommandID) -> Int? { agents.first { $0.remoteExec?.runs(id) == true }?.number }
+    func agent(of id: CommandID) -> Int? {
+        agents.first { $0.remoteExec?.runs(id) == true }?.number
+    }
 }

@@ -8,20 +8,27 @@ extension Cluster {
     /// Returns the agent that the members know under an agent's node name.
     func nameHolder(for identity: AgentIdentity) -> Agent? {
         let candidates = (agentsByNode[CatalogKey.of(identity.nodeName)] ?? []).map { agents[$0] }
-        return candidates.first { $0.identity.isSameNode(as: identity) && $0.identity.nameClaim == .holds }
+        return candidates.first {
+            $0.identity.isSameNode(as: identity) && $0.identity.nameClaim == .holds
+        }
     }
 
     /// Returns a name for a new agent that selects no other agent: `s1`, `s1.dc2`, or `s1-2`.
     func unusedName(for identity: AgentIdentity) -> String {
-        guard let first = agents.first(where: { $0.name == identity.nodeName }) else { return identity.nodeName }
+        guard let first = agents.first(where: { $0.name == identity.nodeName }) else {
+            return identity.nodeName
+        }
+
         let isRemote = first.identity.datacenter != identity.datacenter
         let base = isRemote ? "\(identity.nodeName).\(identity.datacenter)" : identity.nodeName
         var name = base
         var count = 1
+
         while agents.contains(where: { $0.name == name }) {
             count += 1
             name = "\(base)-\(count)"
         }
+
         return name
     }
 
@@ -37,6 +44,7 @@ extension Cluster {
                 log(.warn, AgentLog.Line(part, message), of: observer)
                 continue
             }
+
             let message =
                 "serf: Node name conflicts with another node at \(observer === agent ? known : new). "
                 + "Names must be unique! (Resolution enabled: \(!observer.identity.isServer))"
@@ -47,13 +55,16 @@ extension Cluster {
     /// Lets an ignored agent announce itself with each exchange of member lists, until the members accept it.
     func claimName(for agent: Agent, after delay: Duration = .seconds(1)) {
         guard agent.identity.nameClaim == .waits else { return }
+
         later(delay, at: agent) { [unowned self] in
             guard agent.identity.nameClaim == .waits else { return }
+
             let holder = nameHolder(for: agent.identity)
             if let holder, !hasLostName(holder, to: agent) {
                 let interval = GossipTimings.exchangeInterval(members: memberCount(seenBy: agent))
                 return claimName(for: agent, after: interval)
             }
+
             transferName(from: holder, to: agent)
         }
     }
@@ -71,9 +82,12 @@ extension Cluster {
         agent.identity.nameClaim = .holds
         if let holder {
             holder.identity.nameClaim = holder.identity.isServer ? .waits : .lost
-            for server in serverAgents { updateRemoteServers(of: server, after: holder, became: .none) }
+            for server in serverAgents {
+                updateRemoteServers(of: server, after: holder, became: .none)
+            }
             claimName(for: holder)
         }
+
         if let server = agent.server {
             agentsByServerID[server.id] = agent.number
             // The leader may know this ID with the longer log of the former holder.
@@ -81,8 +95,12 @@ extension Cluster {
                 tell(leader) { $0.restartReplication(to: server.id) }
             }
         }
+
         noteStrangers(after: agents)
         gossip(of: agent) { $0.accept(agent.number, at: $1) }
-        if agent.identity.isServer { gossip(of: agent, wan: true) { $0.accept(agent.number, at: $1) } }
+
+        if agent.identity.isServer {
+            gossip(of: agent, wan: true) { $0.accept(agent.number, at: $1) }
+        }
     }
 }

@@ -5,6 +5,7 @@ extension Cluster {
     /// Ends an agent's process at once, like `kill -9`. Its clients' connections are reset, and new ones are refused.
     func crash(_ agent: Agent) {
         guard links[agent.machine] != .dead else { return }
+
         links[agent.machine] = .dead
         note(.process(agent: agent.number, .dead))
         forget(agent)
@@ -18,10 +19,16 @@ extension Cluster {
     /// continues.
     func stopGracefully(_ agent: Agent) {
         guard agent.configuration.leave.onTerminate else {
-            if !agent.hasBegunLeave { terminate(agent) }
+            if !agent.hasBegunLeave {
+                terminate(agent)
+            }
             return
         }
-        if !agent.hasBegunLeave { leave(agent) }
+
+        if !agent.hasBegunLeave {
+            leave(agent)
+        }
+
         later(Self.gracefulTimeout, at: agent) { [unowned self] in terminate(agent) }
     }
 
@@ -32,12 +39,15 @@ extension Cluster {
     /// called just before that.
     func terminate(_ agent: Agent, then proceed: @escaping () -> Void = {}) {
         guard links[agent.machine] == .running else { return crash(agent) }
+
         shutDown(agent)
         // Responses to other agents need some time to leave.
         later(agents.count == 1 ? .zero : .milliseconds(2), at: agent) { [unowned self] in
             // Some requests may have arrived meanwhile. A leader's uncommitted writes fail when its Raft node stops.
             endRequests(of: agent)
-            if agent.isLeader { tell(agent) { $0.stepDown() } }
+            if agent.isLeader {
+                tell(agent) { $0.stepDown() }
+            }
             proceed()
             crash(agent)
         }
@@ -57,23 +67,31 @@ extension Cluster {
     ///   - hasNewID: True if the agent has its new node ID already.
     func restart(_ agent: Agent, wipingData: Bool = false, hasNewID: Bool = false) {
         guard links[agent.machine] == .dead else { return }
+
         var random = self.random.fork("agent \(agent.number)").fork("process \(agent.incarnation + 1)")
         var durable = DurableState()
         if wipingData {
             agent.disk = LocalFiles()
             let isFixed = !agent.identity.isServer && !agent.configuration.identity.nodeID.isEmpty
-            if !isFixed, !hasNewID { agent.identity.nodeID = random.uuid() }
+            if !isFixed, !hasNewID {
+                agent.identity.nodeID = random.uuid()
+            }
+
             effects.append(.wipe(agent: agent.number))
-            if agent.identity.isServer { forgetBodies() }
+            if agent.identity.isServer {
+                forgetBodies()
+            }
         } else if let server = agent.server {
             durable.raft = server.raft.durable
             durable.state = server.snapshotState
         }
+
         var plan = AgentPlan(agent.configuration, drawnNodeID: agent.identity.nodeID)
         plan.identity = agent.identity
         plan.durable = durable
         plan.registrations = agent.disk
         guard wipingData || ingestPeersFile(of: agent, into: &plan) else { return }
+
         let isDurable = agent.server?.isDurable ?? false
         let server = agent.identity.isServer ? makeServer(plan, random, isDurable: isDurable) : nil
         agent.beginProcess(server: server, random: random.fork("local"), at: now)
@@ -105,10 +123,16 @@ extension Cluster {
 
     /// Discards everything that a process had in memory.
     private func forget(_ agent: Agent) {
-        for event in agent.localTimers.values { machines.cancel(event) }
+        for event in agent.localTimers.values {
+            machines.cancel(event)
+        }
+
         agent.localTimers = [:]
         if let server = agent.server {
-            for event in server.timers.values { machines.cancel(event) }
+            for event in server.timers.values {
+                machines.cancel(event)
+            }
+
             server.timers = [:]
             endLeadership(of: server)
             server.proposals = [:]
@@ -116,11 +140,19 @@ extension Cluster {
             server.transfers = []
             server.disk = DiskQueue()
         }
-        for id in requests.endWaits(at: agent.number) { drop(id) }
+
+        for id in requests.endWaits(at: agent.number) {
+            drop(id)
+        }
+
         dropParked(of: agent)
         agent.remoteExec?.end()
         agent.streams = []
-        for id in probes.forget(agent.number) { effects.append(.cancelProbe(id)) }
+
+        for id in probes.forget(agent.number) {
+            effects.append(.cancelProbe(id))
+        }
+
         machines.drop(agent.machine)
     }
 
@@ -129,11 +161,15 @@ extension Cluster {
         for query in agent.identity.isServer ? parked.all : parked.received(by: agent.number) {
             let isServed = query.question.server == agent.number || query.question.agent == agent.number
             guard isServed else { continue }
+
             for member in query.members {
                 machines.cancel(member.deadline)
                 let caller = member.replyTarget.caller
-                if caller.agent === agent { drop(caller.id) }
+                if caller.agent === agent {
+                    drop(caller.id)
+                }
             }
+
             parked.remove(query)
         }
     }
@@ -145,7 +181,10 @@ extension Cluster {
         reviewStreams(at: agent)
         reviewGossip(at: agent)
         linkQualitiesChanged()
-        if !instances.isEmpty { effects.append(.adjustConnections(instance: nil)) }
+
+        if !instances.isEmpty {
+            effects.append(.adjustConnections(instance: nil))
+        }
     }
 
     // MARK: Leaving (`consul agent/consul/server.go Leave`)
@@ -168,6 +207,7 @@ extension Cluster {
             leavePool(agent, wan: false)
             return later(random.gossip.duration(in: Self.clientLeave), at: agent, done)
         }
+
         giveUpLeadership(of: agent, server) { [unowned self] in leavePools(agent, server, then: done) }
     }
 
@@ -194,11 +234,16 @@ extension Cluster {
 
     /// Transfers leadership to another server. If that fails, the leader removes itself from the Raft group.
     private func giveUpLeadership(of agent: Agent, _ server: Server, then proceed: @escaping () -> Void) {
-        guard server.isLeader, server.raft.membership.latest.servers.count(where: { $0.suffrage == .voter }) > 1 else {
+        guard server.isLeader,
+            server.raft.membership.latest.servers.count(where: { $0.suffrage == .voter }) > 1
+        else {
             return proceed()
         }
+
         transferLeadership(from: agent, to: nil) { [unowned self] error in
-            if error != nil { removeFromGroup(server.id, by: agent) }
+            if error != nil {
+                removeFromGroup(server.id, by: agent)
+            }
             proceed()
         }
     }
@@ -215,10 +260,17 @@ extension Cluster {
         }
     }
 
-    private func awaitRemoval(of agent: Agent, _ server: Server, until limit: Instant, then done: @escaping () -> Void)
-    {
+    private func awaitRemoval(
+        of agent: Agent,
+        _ server: Server,
+        until limit: Instant,
+        then done: @escaping () -> Void
+    ) {
         let isMember = server.raft.membership.latest.contains(server.id)
-        if server.isLeader || !isMember || now >= limit { return done() }
+        if server.isLeader || !isMember || now >= limit {
+            return done()
+        }
+
         later(.milliseconds(50), at: agent) { [unowned self] in
             awaitRemoval(of: agent, server, until: limit, then: done)
         }

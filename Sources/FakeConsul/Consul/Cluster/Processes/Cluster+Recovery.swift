@@ -10,7 +10,10 @@ extension Cluster {
             let peers = servers.map(\.identity).filter { $0.datacenter == server.identity.datacenter }
             server.disk.carryOut(.write(.data, id: PeersFile.name, PeersFile.listing(peers)))
         }
-        for server in servers { restart(server) }
+
+        for server in servers {
+            restart(server)
+        }
     }
 
     /// Applies a server's `peers.json` to the plan of its next process, if there is such a file.
@@ -18,9 +21,11 @@ extension Cluster {
     /// - Returns: false if the server cannot start. Its log has the reason, and the file stays.
     func ingestPeersFile(of agent: Agent, into plan: inout AgentPlan) -> Bool {
         guard let server = agent.server else { return true }
+
         let simulated = agent.disk.file(PeersFile.name)
         let stored = server.isDurable ? readDataFile?(agent.number, PeersFile.name) : nil
         guard let file = simulated ?? stored else { return true }
+
         let removal = LocalFile.remove(.data, id: PeersFile.name)
         do throws(FormatError) {
             let changes = try plan.recover(from: file)
@@ -29,10 +34,18 @@ extension Cluster {
                 effects.append(.file(agent: agent.number, changes.mark))
             }
         } catch {
-            log(.error, AgentLog.Line("agent", "Error starting agent", ["error": error.message]), of: agent)
+            log(
+                .error,
+                AgentLog.Line("agent", "Error starting agent", ["error": error.message]),
+                of: agent
+            )
             return false
         }
-        if stored != nil { effects.append(.file(agent: agent.number, removal)) }
+
+        if stored != nil {
+            effects.append(.file(agent: agent.number, removal))
+        }
+
         plan.registrations.carryOut(removal)
         agent.disk = plan.registrations
         return true

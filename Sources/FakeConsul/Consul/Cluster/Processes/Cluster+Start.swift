@@ -6,12 +6,22 @@ extension Cluster {
     func start(_ plan: AgentPlan) {
         let number = agents.count
         var random = self.random.fork("agent \(number)")
+
         // Otherwise the server would draw the same IDs as before its restart.
-        if let log = plan.durable?.raft.log, !log.isEmpty { random = random.fork("after \(log.lastIndex)") }
+        if let log = plan.durable?.raft.log, !log.isEmpty {
+            random = random.fork("after \(log.lastIndex)")
+        }
+
         let server = plan.identity.isServer ? makeServer(plan, random, isDurable: plan.durable != nil) : nil
         let agent = Agent(
-            number: number, identity: plan.identity, configuration: plan.configuration, server: server,
-            random: random.fork("local"), startingAt: now)
+            number: number,
+            identity: plan.identity,
+            configuration: plan.configuration,
+            server: server,
+            random: random.fork("local"),
+            startingAt: now
+        )
+
         agent.name = plan.name
         agent.disk = plan.registrations
         add(agent)
@@ -32,36 +42,54 @@ extension Cluster {
             claimName(for: agent)
             mesh.startAgent(agent, self)
         }
+
         agent.metrics.joined("lan", at: now)
         guard let server = agent.server else { return }
+
         agent.metrics.joined("wan", at: now)
         // A cloned server has the ID of the original, too.
         if agent.identity.nameClaim == .holds || agentsByServerID[server.id] == nil {
             agentsByServerID[server.id] = agent.number
         }
-        for message in plan.peersFile?.messages ?? [] { log(.info, AgentLog.Line("agent.server", message), of: agent) }
+
+        for message in plan.peersFile?.messages ?? [] {
+            log(.info, AgentLog.Line("agent.server", message), of: agent)
+        }
+
         agent.metrics.count(.raftStateFollower, at: now)
         beginLog(of: agent, server, plan)
         tell(agent) { $0.start() }
+
         if server.raft.log.isEmpty {
             if plan.bootstrapsAlone {
-                let member = RaftServer(suffrage: .voter, id: server.id, address: plan.identity.serverAddress)
+                let member = RaftServer(
+                    suffrage: .voter,
+                    id: server.id,
+                    address: plan.identity.serverAddress
+                )
                 tell(agent) { try? $0.bootstrap(RaftConfiguration(servers: [member])) }
             } else if plan.expectedServers > 0 {
                 let delay = machines.random.duration(in: Self.joining)
                 bootstrap(agent, after: delay)
             }
         }
+
         logRaftStart(of: agent, server)
         noteMember(agent, seenBy: agent, as: .alive, wan: true)
         beginAutopilot(of: agent)
         server.overview.restart(at: now)
         server.usage.restart(at: now)
         server.leaderGauge = LeaderGauge(startedAt: now)
+
         // With `-dev`, the first election is over before anybody reads metrics.
         let election = logFormat(of: agent) == nil ? nil : server.raft.deadlines[.heartbeatTimeout]
         server.expiryGauge = ExpiryGauge(startedAt: now, election: election.map { $0 - now } ?? .zero)
-        if plan.isRestarted, !plan.isResumed, !plan.startsFromRecovery, !plan.configuration.simulation.startsCold {
+
+        if plan.isRestarted,
+            !plan.isResumed,
+            !plan.startsFromRecovery,
+            !plan.configuration.simulation.startsCold
+        {
             tell(agent) { $0.standIfAlone() }
         }
     }
@@ -74,13 +102,21 @@ extension Cluster {
                 keep(.truncate(from: server.raft.log.lastIndex + 1), of: agent)
                 keep(.vote(term: server.raft.term, votedFor: nil), of: agent)
             }
-            if let leader { tell(leader) { $0.restartReplication(to: server.id) } }
+
+            if let leader {
+                tell(leader) { $0.restartReplication(to: server.id) }
+            }
         } else if let leader, !server.raft.log.isEmpty, isHeard(leader, by: agent) {
             var times = random.fork("replay \(agent.number) \(agent.incarnation)")
             server.replayEnd = now + times.duration(in: Self.replay)
         }
-        if plan.beginsBoltDB { withLocal(of: agent) { $0.emit(.file(.write(.data, id: LogFormat.mark, []))) } }
+
+        if plan.beginsBoltDB {
+            withLocal(of: agent) { $0.emit(.file(.write(.data, id: LogFormat.mark, []))) }
+        }
+
         guard logFormat(of: agent) == .wal else { return }
+
         agent.metrics.count(.walStatistics, ["stable_gets"], by: server.raft.log.isEmpty ? 3 : 1, at: now)
         agent.metrics.count(.walStatistics, ["stable_sets"], at: now)
     }
@@ -93,18 +129,28 @@ extension Cluster {
         let addresses = agent.configuration.addresses
         // The system chooses the port later if it is 0.
         func known(_ all: [ConfiguredAddress]) -> [ConfiguredAddress] {
-            all.filter { if case .ip(_, port: 0) = $0 { false } else { true } }
+            all.filter {
+                if case .ip(_, port: 0) = $0 {
+                    false
+                } else {
+                    true
+                }
+            }
         }
+
         for address in known(addresses.dns) {
             for network in ["udp", "tcp"] {
                 let values: KeyValuePairs = ["address": address.description, "network": network]
                 log(.info, AgentLog.Line("agent", "Started DNS server", values), of: agent)
             }
         }
+
         for (name, listeners) in [("http", addresses.http), ("https", addresses.https)] {
             for address in known(listeners) {
                 let values: KeyValuePairs = [
-                    "address": address.description, "network": address.isUnix ? "unix" : "tcp", "protocol": name,
+                    "address": address.description,
+                    "network": address.isUnix ? "unix" : "tcp",
+                    "protocol": name,
                 ]
                 log(.info, AgentLog.Line("agent", "Starting server", values), of: agent)
             }
@@ -121,8 +167,13 @@ extension Cluster {
         withLocal(of: agent) { local in
             local.registerDefinitions(of: plan.configuration, at: now)
             local.load(plan.registrations, at: now)
+
             // A resumed agent gets its memory first, and the central configuration of its proxies.
-            if plan.isResumed { local.restartSync(after: .milliseconds(20), at: now) } else { local.start(at: now) }
+            if plan.isResumed {
+                local.restartSync(after: .milliseconds(20), at: now)
+            } else {
+                local.start(at: now)
+            }
         }
     }
 
@@ -133,15 +184,30 @@ extension Cluster {
             let snapshot = durable.log.snapshot
             durable = RaftDurableState()
             durable.term = snapshot?.term ?? 0
-            if let snapshot { durable.log.reset(to: snapshot) }
+            if let snapshot {
+                durable.log.reset(to: snapshot)
+            }
         }
+
         var raft = RaftNode<Command>(
-            id: ServerID(plan.identity.nodeID), durable: durable, timings: plan.raftTimings, random: random.fork("raft")
+            id: ServerID(plan.identity.nodeID),
+            durable: durable,
+            timings: plan.raftTimings,
+            random: random.fork("raft")
         )
+
         raft.preVote = plan.configuration.preVote
         let server = Server(
-            raft: raft, isDurable: isDurable, release: plan.identity.release, random: random.fork("ids"))
-        if let range = IPNetwork(plan.configuration.connect.virtualRangeV4) { server.store.virtualRange = range }
+            raft: raft,
+            isDurable: isDurable,
+            release: plan.identity.release,
+            random: random.fork("ids")
+        )
+
+        if let range = IPNetwork(plan.configuration.connect.virtualRangeV4) {
+            server.store.virtualRange = range
+        }
+
         server.incoming = plan.durable?.state
         return server
     }
@@ -150,17 +216,21 @@ extension Cluster {
 
     /// Applies a new configuration to a running agent, except for settings that need a restart.
     func reload(_ agent: Agent, with new: AgentConfiguration) {
-        let (old, configuration) = (agent.configuration, agent.configuration.reloaded(from: new))
+        let old = agent.configuration
+        let configuration = agent.configuration.reloaded(from: new)
         if new.log.level == nil {
             let warning = "Invalid log level in new configuration: level=\(new.log.levelName)"
             log(.warn, AgentLog.Line("agent", warning), of: agent)
         }
+
         agent.configuration = configuration
         agent.identity.nodeMeta = configuration.identity.nodeMeta
+
         if configuration.acl.tokens != old.acl.tokens {
             agent.tokens = configuration.acl.tokens
             agent.loadTokens()
         }
+
         agent.server?.raft.timings = configuration.raftTimings
         withLocal(of: agent) { $0.reload(configuration, agent.disk, node: agent.identity.node, at: now) }
         settle()
@@ -170,22 +240,38 @@ extension Cluster {
 extension LocalAgent {
     /// Replaces all services and checks with those from the configuration and the data directory. A lone `-dev`
     /// agent loses the registrations from the API. A check that still exists keeps its state.
-    mutating func reload(_ configuration: AgentConfiguration, _ files: LocalFiles, node: Node, at now: Instant) {
+    mutating func reload(
+        _ configuration: AgentConfiguration,
+        _ files: LocalFiles,
+        node: Node,
+        at now: Instant
+    ) {
         settings = LocalSettings(configuration)
         state.checkSettings = settings.checks
         let before = state.allChecks
-        for service in state.allServices { remove(service: service.id, keepingFiles: settings.persists) }
-        for check in state.allChecks { remove(check: check.id, keepingFiles: settings.persists) }
+        for service in state.allServices {
+            remove(service: service.id, keepingFiles: settings.persists)
+        }
+
+        for check in state.allChecks {
+            remove(check: check.id, keepingFiles: settings.persists)
+        }
+
         registerDefinitions(of: configuration, at: now)
-        if settings.persists { load(files, at: now) }
+        if settings.persists {
+            load(files, at: now)
+        }
+
         for check in before where state.check(check.id) != nil {
             state.update(check: check.id, status: check.status, output: check.output, at: now)
         }
+
         if self.node.meta != node.meta {
             self.node = node
             state.isNodeInSync = false
             state.note(.syncWanted)
         }
+
         drainSignals(at: now)
     }
 }

@@ -8,18 +8,32 @@ extension Cluster {
     }
 
     func request(
-        _ operation: Operation, from agent: Agent, _ purpose: String, completed: @escaping (RequestOutcome) -> Void
+        _ operation: Operation,
+        from agent: Agent,
+        _ purpose: String,
+        completed: @escaping (RequestOutcome) -> Void
     ) {
-        dispatch(operation, at: agent, for: ReplyTarget(caller: itself(agent, purpose: purpose), completion: completed))
+        dispatch(
+            operation,
+            at: agent,
+            for: ReplyTarget(caller: itself(agent, purpose: purpose), completion: completed)
+        )
     }
 
     /// Sends a read for the agent itself. By default any server may answer it.
     ///
     /// - Parameter run: returns what the agent wants to know, and its index.
     func read<Value>(
-        from agent: Agent, of datacenter: String? = nil, as token: String = "", _ purpose: String, minIndex: UInt64 = 0,
-        maxWait: Duration? = nil, maxStale: Duration = .zero, consistency: ConsistencyMode = .stale,
-        countsAsQuery: Bool? = nil, _ run: @escaping (inout ReadView) throws(ConsulError) -> (Value, UInt64),
+        from agent: Agent,
+        of datacenter: String? = nil,
+        as token: String = "",
+        _ purpose: String,
+        minIndex: UInt64 = 0,
+        maxWait: Duration? = nil,
+        maxStale: Duration = .zero,
+        consistency: ConsistencyMode = .stale,
+        countsAsQuery: Bool? = nil,
+        _ run: @escaping (inout ReadView) throws(ConsulError) -> (Value, UInt64),
         completed: @escaping Completion<(Value, UInt64)>
     ) {
         var options = QueryOptions()
@@ -35,20 +49,33 @@ extension Cluster {
             found = answer
             return Reply(index: answer.1)
         }
-        if consistency == .stale, readDirectly(read, from: agent), let found { return completed(.success(found)) }
+
+        if consistency == .stale, readDirectly(read, from: agent), let found {
+            return completed(.success(found))
+        }
+
         let incarnation = agent.incarnation
         request(.read(read), from: agent, purpose) { outcome in
             guard agent.incarnation == incarnation else { return }
+
             switch outcome {
-            case .success: if let found { completed(.success(found)) }
-            case .failure(let error): completed(.failure(error))
+            case .success:
+                if let found {
+                    completed(.success(found))
+                }
+            case .failure(let error):
+                completed(.failure(error))
             }
         }
     }
 
     /// Sends a write of the agent itself.
-    func write(_ command: Command, from agent: Agent, as token: String, completed: @escaping Completion<CommandResult>)
-    {
+    func write(
+        _ command: Command,
+        from agent: Agent,
+        as token: String,
+        completed: @escaping Completion<CommandResult>
+    ) {
         var result = CommandResult.done
         let metric = command.endpointMetric
         write(from: agent, as: token, "write", metric: metric) { (view) throws(ConsulError) in
@@ -64,14 +91,26 @@ extension Cluster {
 
     /// Has a leader carry out a write for the agent itself.
     func write(
-        from agent: Agent, to datacenter: String? = nil, as token: String, _ purpose: String, metric: MetricsKey? = nil,
-        _ prepare: @escaping Write.Preparation, completed: @escaping Completion<Void>
+        from agent: Agent,
+        to datacenter: String? = nil,
+        as token: String,
+        _ purpose: String,
+        metric: MetricsKey? = nil,
+        _ prepare: @escaping Write.Preparation,
+        completed: @escaping Completion<Void>
     ) {
         let write = Write(
-            datacenter: datacenter ?? agent.identity.datacenter, token: token, metric: metric, prepare: prepare)
+            datacenter: datacenter ?? agent.identity.datacenter,
+            token: token,
+            metric: metric,
+            prepare: prepare
+        )
+
         let incarnation = agent.incarnation
         request(.write(write), from: agent, purpose) { outcome in
-            if agent.incarnation == incarnation { completed(outcome.map { _ in }) }
+            if agent.incarnation == incarnation {
+                completed(outcome.map { _ in })
+            }
         }
     }
 
@@ -80,13 +119,23 @@ extension Cluster {
     ///
     /// - Returns: False if the read needs a network call.
     private func readDirectly(_ read: Read, from agent: Agent) -> Bool {
-        guard !read.options.blocks, agent.server == nil, agent.configuration.limits.rpcRate == .unlimited else {
+        guard !read.options.blocks,
+            agent.server == nil,
+            agent.configuration.limits.rpcRate == .unlimited
+        else {
             return false
         }
-        guard let target = serverToAsk(of: agent), let server = target.server, target.faults.gray == nil,
-            !target.limits.limitsReads, isNear(target, agent), let contact = server.raft.silence(at: now),
+        guard let target = serverToAsk(of: agent),
+            let server = target.server,
+            target.faults.gray == nil,
+            !target.limits.limitsReads,
+            isNear(target, agent),
+            let contact = server.raft.silence(at: now),
             contact <= read.options.maxStale
-        else { return false }
+        else {
+            return false
+        }
+
         agent.metrics.count(.clientRPC, at: now)
         target.metrics.count(.rpcRequest, at: now)
         target.metrics.count(.rpcQuery, at: now)

@@ -6,11 +6,18 @@ extension Cluster {
     func submit(_ operation: Operation, from caller: Caller) {
         do throws(ConsulError) {
             switch operation {
-            case .reply(let reply): respond(with: reply, to: caller)
-            case .read(let read): submit(read, from: caller)
+            case .reply(let reply):
+                respond(with: reply, to: caller)
+            case .read(let read):
+                submit(read, from: caller)
             case .write(let write):
-                dispatch(operation, at: caller.agent, for: ReplyTarget(caller: caller, rewords: write.rewords))
-            case .agent(let token, let maxWait, let run): try read(as: token, maxWait, from: caller, run)
+                dispatch(
+                    operation,
+                    at: caller.agent,
+                    for: ReplyTarget(caller: caller, rewords: write.rewords)
+                )
+            case .agent(let token, let maxWait, let run):
+                try read(as: token, maxWait, from: caller, run)
             case .local(let token, let isRead, let check):
                 try start(check(view(of: caller, as: token)), isRead: isRead, as: token, from: caller)
             case .work(let token, let run):
@@ -19,15 +26,23 @@ extension Cluster {
                     try run(view(of: caller, as: token)) { [unowned self] in
                         finish($0.map { SharedReply($0) }, for: replyTarget)
                     }
-                } catch { finish(.failure(error), for: replyTarget) }
-            case .stream(let token, let open): openStream(try open(view(of: caller, as: token)), from: caller)
-            case .relay(let token, let prepare): relay(try prepare(view(of: caller, as: token)), from: caller)
-            case .hangUp: hangUp(caller)
+                } catch {
+                    finish(.failure(error), for: replyTarget)
+                }
+            case .stream(let token, let open):
+                openStream(try open(view(of: caller, as: token)), from: caller)
+            case .relay(let token, let prepare):
+                relay(try prepare(view(of: caller, as: token)), from: caller)
+            case .hangUp:
+                hangUp(caller)
             case .warned(let warning, let operation):
                 caller.keyWarning = warning
                 submit(try operation(), from: caller)
             }
-        } catch { respond(with: error, to: caller) }
+        } catch {
+            respond(with: error, to: caller)
+        }
+
         if requests.open.contains(caller.id), ignoresHangUp(operation, of: caller) {
             requests.ignoreHangUp(of: caller.id)
         }
@@ -37,10 +52,14 @@ extension Cluster {
     /// gRPC calls watch the context of a request. RPCs and waits for the agent's own state don't.
     private func ignoresHangUp(_ operation: Operation, of caller: Caller) -> Bool {
         switch operation {
-        case .read(let read): !read.isStreamed && !read.usesCache && read.transport == .rpc && !caller.usesMeshCache
-        case .write(let write): write.transport == .rpc
-        case .agent, .local: !caller.usesMeshCache
-        case .reply, .work, .hangUp, .warned, .stream, .relay: false
+        case .read(let read):
+            !read.isStreamed && !read.usesCache && read.transport == .rpc && !caller.usesMeshCache
+        case .write(let write):
+            write.transport == .rpc
+        case .agent, .local:
+            !caller.usesMeshCache
+        case .reply, .work, .hangUp, .warned, .stream, .relay:
+            false
         }
     }
 
@@ -50,30 +69,53 @@ extension Cluster {
     }
 
     /// The number of blocking queries whose clients are still waiting.
-    var blockedClientCount: Int { parked.memberCount - requests.abandoned.count { parked.query(of: $0) != nil } }
+    var blockedClientCount: Int {
+        parked.memberCount - requests.abandoned.count { parked.query(of: $0) != nil }
+    }
 
     private func submit(_ read: consuming Read, from caller: Caller) {
         if let change = read.since, let error = refusal(ofMethod: change, in: read.options.datacenter) {
             return respond(with: error, to: caller)
         }
-        if let streaming = read.streaming { return readFromView(copy read, streaming, for: caller) }
-        var replyTarget = ReplyTarget(caller: caller, stampsErrors: read.stampsErrors, rewords: read.rewords)
-        if read.transport == .grpc { replyTarget.grpcRead = (.read(copy read), tries: 1) }
-        if read.fallsBackToStale && read.options.consistency != .stale { replyTarget.fallback = .read(read.stale) }
-        if let type = read.cacheType, let known = caller.agent.cache.agedReply(to: read, by: caller, at: now) {
+        if let streaming = read.streaming {
+            return readFromView(copy read, streaming, for: caller)
+        }
+
+        var replyTarget = ReplyTarget(
+            caller: caller,
+            stampsErrors: read.stampsErrors,
+            rewords: read.rewords
+        )
+
+        if read.transport == .grpc {
+            replyTarget.grpcRead = (.read(copy read), tries: 1)
+        }
+        if read.fallsBackToStale && read.options.consistency != .stale {
+            replyTarget.fallback = .read(read.stale)
+        }
+
+        if let type = read.cacheType,
+            let known = caller.agent.cache.agedReply(to: read, by: caller, at: now)
+        {
             countCached(type, isHit: true, at: caller.agent)
             return finish(.success(known), for: replyTarget)
         }
+
         dispatch(.read(read), at: caller.agent, for: replyTarget)
     }
 
     /// Returns the error of a server that lacks a gRPC method. An agent's gRPC connection leads to any server, even
     /// that of the leader, so here it leads to the oldest.
     private func refusal(ofMethod change: Change, in datacenter: String) -> ConsulError? {
-        let servers = serverAgents.filter { $0.identity.datacenter == datacenter && links[$0.machine] != .dead }
-        guard let oldest = servers.compactMap({ $0.server?.store.release }).min(), !oldest.has(change) else {
+        let servers = serverAgents.filter {
+            $0.identity.datacenter == datacenter && links[$0.machine] != .dead
+        }
+        guard let oldest = servers.compactMap({ $0.server?.store.release }).min(),
+            !oldest.has(change)
+        else {
             return nil
         }
+
         let method = oldest.has(.exportedServices) ? "method GetImportedServices for " : ""
         return .internal("unknown \(method)service hashicorp.consul.internal.configentry.ConfigEntryService")
     }
@@ -88,18 +130,26 @@ extension Cluster {
     /// - Returns: true if the request still gets a response, because its write is already in the log or its agent is
     ///   frozen. It then stays open. The client may have closed only its own half of the connection.
     func clientHungUp(_ id: RequestID) -> Bool {
-        if requests.open.contains(id), !requests.isAwaiting(id), parked.query(of: id) == nil { return true }
+        if requests.open.contains(id), !requests.isAwaiting(id), parked.query(of: id) == nil {
+            return true
+        }
+
         let wasWaiting = requests.forget(id)
-        if leaveParked(id) { return false }
+        if leaveParked(id) {
+            return false
+        }
+
         for number in requests.streamingAgents where agents[number].streams.contains(where: { $0.id == id }) {
             agents[number].streams.removeAll { $0.id == id }
             return false
         }
+
         return !wasWaiting
     }
 
     /// Removes a caller from its parked query. Returns false if it waits in none.
-    @discardableResult func leaveParked(_ id: RequestID) -> Bool {
+    @discardableResult
+    func leaveParked(_ id: RequestID) -> Bool {
         guard let query = parked.query(of: id) else { return false }
         cancelDeadline(of: id, in: query)
         parked.leave(query, member: id)
@@ -120,32 +170,46 @@ extension Cluster {
             leaveParked(caller.id)
             finish(outcome, for: replyTarget)
         }
+
         return awaited
     }
 
     /// Gives the client or agent that asked the outcome of its request. A failed read may be retried, or replaced by a
     /// stale one.
     func finish(_ outcome: RequestOutcome, for replyTarget: ReplyTarget) {
-        if let completion = replyTarget.completion { return completion(outcome) }
+        if let completion = replyTarget.completion {
+            return completion(outcome)
+        }
+
         let caller = replyTarget.caller
-        if case .failure = outcome, retryOverGRPC(replyTarget) { return }
+        if case .failure = outcome, retryOverGRPC(replyTarget) {
+            return
+        }
+
         if case .failure(let error) = outcome, error.isNoLeader, let fallback = replyTarget.fallback {
             var last = replyTarget
             last.fallback = nil
             return dispatch(fallback, at: caller.agent, for: last)
         }
+
         switch outcome {
         case .success(let reply):
             measure(caller)
             respond(with: reply.response(to: caller, render: render), to: caller)
         case .failure(let error):
             let error = replyTarget.rewords?(error) ?? error
-            respond(with: error, facts: replyTarget.stampsErrors ? ReadFacts(knownLeader: false) : nil, to: caller)
+            respond(
+                with: error,
+                facts: replyTarget.stampsErrors ? ReadFacts(knownLeader: false) : nil,
+                to: caller
+            )
         }
     }
 
     func finish(_ reply: Reply, facts: ReadFacts? = nil, for replyTarget: ReplyTarget) {
-        if let completion = replyTarget.completion { return completion(.success(SharedReply(reply, facts: facts))) }
+        if let completion = replyTarget.completion {
+            return completion(.success(SharedReply(reply, facts: facts)))
+        }
         respond(with: reply, facts: facts, to: replyTarget.caller)
     }
 
@@ -166,19 +230,31 @@ extension Cluster {
     func respond(with error: ConsulError, facts: ReadFacts? = nil, to caller: Caller) {
         logRefusal(error, caller)
         measure(caller, isRefused: true)
-        respond(with: Stamp.refusal(error, facts: facts, form: caller.form, agent: caller.agent), to: caller)
+        respond(
+            with: Stamp.refusal(error, facts: facts, form: caller.form, agent: caller.agent),
+            to: caller
+        )
     }
 
     /// Sends what a handler has answered. Go doesn't interrupt a handler that takes too long, but its answer is lost.
     private func respond(with response: Response, to caller: Caller) {
-        if let limit = caller.agent.requests.writeTimeout, now - caller.startedAt >= limit { return hangUp(caller) }
+        if let limit = caller.agent.requests.writeTimeout, now - caller.startedAt >= limit {
+            return hangUp(caller)
+        }
+
         var response = response
-        if let warning = caller.keyWarning { response.headers.add(.consulKVWarning, warning) }
-        if response.body.isEmpty, response.status == .ok, response.headers[.contentType] == nil,
+        if let warning = caller.keyWarning {
+            response.headers.add(.consulKVWarning, warning)
+        }
+
+        if response.body.isEmpty,
+            response.status == .ok,
+            response.headers[.contentType] == nil,
             let type = caller.typeWithoutBody
         {
             response.headers.add(.contentType, type)
         }
+
         respond(with: response, to: caller.id, from: caller.agent)
     }
 
@@ -197,7 +273,9 @@ extension Cluster {
     /// Tells the shell that a client's request gets no response, because the agent's process has ended.
     func drop(_ id: RequestID) {
         requests.resume(id)
-        if requests.close(id) { effects.append(.drop(id)) }
+        if requests.close(id) {
+            effects.append(.drop(id))
+        }
     }
 
     func openStream(_ source: StreamSource, from caller: Caller) {
@@ -205,9 +283,14 @@ extension Cluster {
         requests.streamingAgents.insert(caller.agent.number)
         requests.close(caller.id)
         effects.append(.begin(caller.id, Stamp.streamHead(agent: caller.agent)))
-        if case .metrics(let read) = source { scheduleMetrics(of: caller.agent, for: caller.id, read) }
+
+        if case .metrics(let read) = source {
+            scheduleMetrics(of: caller.agent, for: caller.id, read)
+        }
+
         let agent = caller.agent
         guard let limit = agent.requests.writeTimeout else { return }
+
         machines.later(limit, at: agent) { [unowned self] in
             guard let index = agent.streams.firstIndex(where: { $0.id == caller.id }) else { return }
             agent.streams.remove(at: index)
@@ -225,6 +308,7 @@ extension Cluster {
                 agent.streams.removeAll { $0.id == id }
                 return effects.append(.end(id))
             }
+
             effects.append(.send(id, piece))
             scheduleMetrics(of: agent, for: id, read)
         }
@@ -232,7 +316,8 @@ extension Cluster {
 
     func relay(_ step: RelayStep, from caller: Caller) {
         switch step {
-        case .reply(let reply): respond(with: reply, to: caller)
+        case .reply(let reply):
+            respond(with: reply, to: caller)
         case .pass(let request):
             requests.relay(awaited(ReplyTarget(caller: caller)))
             effects.append(.relay(caller.id, request))
@@ -256,14 +341,20 @@ extension Cluster {
         switch gray {
         case .error(let text):
             let reply = Reply(.internalServerError, body: .text(text))
-            respond(with: Stamp.response(reply, facts: nil, form: ResponseForm(), agent: agent), to: id, from: agent)
+            respond(
+                with: Stamp.response(reply, facts: nil, form: ResponseForm(), agent: agent),
+                to: id,
+                from: agent
+            )
         case .stall(let time):
             requests.await(id, at: agent.number)
             requests.stall(id)
             guard let time else { return }
             later(time, at: agent) { [unowned self] in
                 requests.resume(id)
-                if requests.arrived(id) { proceed() }
+                if requests.arrived(id) {
+                    proceed()
+                }
             }
         }
     }
@@ -276,14 +367,24 @@ extension Cluster {
     }
 
     private func read(
-        as token: String, _ maxWait: Duration?, from caller: Caller,
+        as token: String,
+        _ maxWait: Duration?,
+        from caller: Caller,
         _ run: @escaping (inout AgentView) throws(ConsulError) -> Reply
     ) throws(ConsulError) {
         var view = view(of: caller, as: token)
         let reply = try run(&view)
         guard let maxWait, reply.finding == .unchanged else { return respond(with: reply, to: caller) }
+
         let question = ParkedQuery.Question(
-            agent: caller.agent.number, server: -1, target: caller.target, token: token, form: caller.form, minIndex: 0)
+            agent: caller.agent.number,
+            server: -1,
+            target: caller.target,
+            token: token,
+            form: caller.form,
+            minIndex: 0
+        )
+
         let query = parked.query(asking: question, .agent(as: token, run), watching: view.watch.keys)
         join(query, replyTarget: ReplyTarget(caller: caller), wait: maxWait)
     }
@@ -291,20 +392,34 @@ extension Cluster {
     // Work on agents' services and checks. Consul locks these while it writes them to the catalog, so all requests for
     // them wait then. In an outage, that takes seconds.
 
-    func start(_ work: @escaping LocalWork, isRead: Bool, as token: String, from caller: Caller) throws(ConsulError) {
-        try wait(caller, for: isRead ? .readLock(endedSyncs: caller.agent.local.syncs.endedCount) : .writeLock) {
-            [unowned self] () throws(ConsulError) in
+    func start(
+        _ work: @escaping LocalWork,
+        isRead: Bool,
+        as token: String,
+        from caller: Caller
+    ) throws(ConsulError) {
+        try wait(
+            caller,
+            for: isRead ? .readLock(endedSyncs: caller.agent.local.syncs.endedCount) : .writeLock
+        ) { [unowned self] () throws(ConsulError) in
             let (reply, sync) = try work(view(of: caller, as: token))
             guard let sync else { return respond(with: reply, to: caller) }
-            try wait(caller, for: .sync(ticket: sync)) { [unowned self] in respond(with: reply, to: caller) }
+            try wait(caller, for: .sync(ticket: sync)) { [unowned self] in
+                respond(with: reply, to: caller)
+            }
         }
     }
 
     private func wait(
-        _ caller: Caller, for condition: LocalWaits.Condition, then proceed: @escaping () throws(ConsulError) -> Void
+        _ caller: Caller,
+        for condition: LocalWaits.Condition,
+        then proceed: @escaping () throws(ConsulError) -> Void
     ) throws(ConsulError) {
         let wait = LocalWaits.Wait(caller, for: condition, then: proceed)
-        if wait.isOver { return try proceed() }
+        if wait.isOver {
+            return try proceed()
+        }
+
         requests.await(caller.id, at: caller.agent.number)
         requests.localWaits.add(wait)
         journal.parked(caller.id, now: caller.startedAt)
@@ -315,7 +430,12 @@ extension Cluster {
         while let wait = requests.localWaits.takeNext() {
             _ = requests.arrived(wait.caller.id)
             journal.woke(wait.caller.id, .key, now: now)
-            do { try wait.proceed() } catch { respond(with: error, to: wait.caller) }
+
+            do {
+                try wait.proceed()
+            } catch {
+                respond(with: error, to: wait.caller)
+            }
         }
     }
 }

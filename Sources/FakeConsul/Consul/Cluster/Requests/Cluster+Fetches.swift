@@ -4,18 +4,32 @@
 extension Cluster {
     /// Has the shell fetch a document, and then starts the write again with the result.
     func fetch(
-        _ request: FetchRequest, for write: Write, on leader: Agent, _ server: Server, _ replyTarget: ReplyTarget
+        _ request: FetchRequest,
+        for write: Write,
+        on leader: Agent,
+        _ server: Server,
+        _ replyTarget: ReplyTarget
     ) {
         let replyTarget = replyTarget.completion == nil ? awaited(replyTarget) : replyTarget
         let proceed = { [unowned self] (result: FetchResult) in
             var write = write
             write.fetched[request] = result
             // A frozen server continues when it wakes up.
-            later(.zero, at: leader) { [unowned self] in run(.write(write), at: leader, server, for: replyTarget) }
+            later(.zero, at: leader) { [unowned self] in
+                run(.write(write), at: leader, server, for: replyTarget)
+            }
         }
-        switch requests.fetches.add(request, at: leader.number, for: replyTarget.caller.id, then: proceed) {
-        case .new: effects.append(.fetch(agent: leader.number, request))
-        case .joined: break
+
+        switch requests.fetches.add(
+            request,
+            at: leader.number,
+            for: replyTarget.caller.id,
+            then: proceed
+        ) {
+        case .new:
+            effects.append(.fetch(agent: leader.number, request))
+        case .joined:
+            break
         case .rejected:
             proceed(FetchResult(requestError: "Get \(GoQuote.quote(request.url)): socket: too many open files"))
         }
@@ -23,6 +37,8 @@ extension Cluster {
 
     /// Continues the writes that wait for a document. Ignores a result that nobody waits for.
     func fetched(_ request: FetchRequest, at agent: Int, _ result: FetchResult) {
-        for proceed in requests.fetches.end(request, at: agent) { proceed(result) }
+        for proceed in requests.fetches.end(request, at: agent) {
+            proceed(result)
+        }
     }
 }

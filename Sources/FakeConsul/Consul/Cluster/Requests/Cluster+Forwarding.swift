@@ -13,21 +13,31 @@ extension Cluster {
                 return finish(.failure(.rpcRateExceeded), for: replyTarget)
             }
         }
+
         if agent.server != nil, let refusal = refusal(of: operation, at: agent, for: replyTarget) {
             return finish(.failure(refusal), for: replyTarget)
         }
         if let server = agent.server, canAnswerLocally(operation, at: agent, server) {
             return run(operation, at: agent, server, for: replyTarget)
         }
+
         let replyTarget = replyTarget.completion == nil ? awaited(replyTarget) : replyTarget
         forwardRequest(ForwardedRequest(operation, at: agent, for: replyTarget, now: now))
     }
 
     func canAnswerLocally(_ operation: Operation, at agent: Agent, _ server: Server) -> Bool {
         guard operation.datacenter == agent.identity.datacenter else { return false }
-        if server.isLeader { return true }
+
+        if server.isLeader {
+            return true
+        }
+
         guard case .read(let read) = operation else { return false }
-        if read.needsNoLeader { return true }
+
+        if read.needsNoLeader {
+            return true
+        }
+
         // A server that has not heard from a leader since its start does not know how old its state is.
         return read.allowsStale && (server.raft.silence(at: now) != nil || now < server.replayEnd)
     }
@@ -39,7 +49,9 @@ extension Cluster {
             case .write(let write): try startWrite(write, on: agent, server, for: replyTarget)
             default: preconditionFailure("only reads and writes are asked of servers")
             }
-        } catch { finish(.failure(error), for: replyTarget) }
+        } catch {
+            finish(.failure(error), for: replyTarget)
+        }
     }
 
     // MARK: Forwarding
@@ -47,19 +59,32 @@ extension Cluster {
     /// Makes one attempt to forward a request, or answers it here if that has become possible.
     func forwardRequest(_ request: ForwardedRequest) {
         guard request.isCurrent else { return }
+
         let agent = request.agent
-        if agent.isTerminating { return failAtShutdown(request, .connectionPoolClosed) }
+        if agent.isTerminating {
+            return failAtShutdown(request, .connectionPoolClosed)
+        }
+
         guard let server = agent.server else { return askServer(request) }
+
         if let datacenter = request.operation.datacenter, datacenter != agent.identity.datacenter {
             return askDatacenter(datacenter, request)
         }
         if canAnswerLocally(request.operation, at: agent, server) {
             return run(request.operation, at: agent, server, for: request.replyTarget)
         }
-        guard !agent.isLeaving, let leader = server.raft.leader else { return failed(request, .noClusterLeader) }
-        guard let target = agentsByServerID[leader].map({ agents[$0] }), canLookUp(target, from: agent) else {
+
+        guard !agent.isLeaving,
+            let leader = server.raft.leader
+        else {
+            return failed(request, .noClusterLeader)
+        }
+        guard let target = agentsByServerID[leader].map({ agents[$0] }),
+            canLookUp(target, from: agent)
+        else {
             return failed(request, .leaderNotTracked)
         }
+
         ask(target, request) { [unowned self] in failed(request, $0) }
     }
 
@@ -70,6 +95,7 @@ extension Cluster {
             agent.metrics.count(.clientRPCExceeded, at: now)
             return finish(.failure(.rpcRateExceeded), for: request.replyTarget)
         }
+
         ask(target, request) { [unowned self] error in
             agent.servers.failed(target.number)
             failed(request, error, at: target)
@@ -84,6 +110,7 @@ extension Cluster {
         guard let first = servers.first else {
             return finish(.failure(.datacenterNotReachable), for: request.replyTarget)
         }
+
         agent.metrics.count(.rpcCrossDatacenter, [datacenter], at: now)
         ask(agents[first], request) { [unowned self] error in
             agent.remoteServers[datacenter]?.failed(first)
@@ -91,18 +118,32 @@ extension Cluster {
         }
     }
 
-    private func ask(_ target: Agent, _ request: ForwardedRequest, otherwise: @escaping (ConsulError) -> Void) {
+    private func ask(
+        _ target: Agent,
+        _ request: ForwardedRequest,
+        otherwise: @escaping (ConsulError) -> Void
+    ) {
         // Consul answers from its cache at once. If the server can answer, its data is the same, so it is asked
         // instead.
         let canTell = isHeard(target, by: request.agent) && target.server?.knowsLeader == true
-        if !canTell, let known = cachedReply(to: request) { return finish(.success(known), for: request.replyTarget) }
+        if !canTell, let known = cachedReply(to: request) {
+            return finish(.success(known), for: request.replyTarget)
+        }
+
         let blocking = request.blockingTime
         let timeout =
             blocking > .zero
             ? blocking + request.agent.configuration.performance.rpcHoldTimeout
             : request.agent.configuration.limits.rpcClientTimeout
+
         let caller = request.replyTarget.caller
-        call(target, from: request.agent, request.operation, for: caller, timeout: timeout) { [unowned self] outcome in
+        call(
+            target,
+            from: request.agent,
+            request.operation,
+            for: caller,
+            timeout: timeout
+        ) { [unowned self] outcome in
             guard request.isCurrent else { return }
             switch outcome {
             case .success: finish(outcome, for: request.replyTarget)
@@ -117,31 +158,67 @@ extension Cluster {
     ///
     /// - Parameter metric: counts the call at the target.
     func call(
-        _ target: Agent, from source: Agent, _ operation: Operation, for caller: Caller, timeout: Duration,
-        metric: Metric.Event? = .rpcRequest, complete: @escaping (RequestOutcome) -> Void
+        _ target: Agent,
+        from source: Agent,
+        _ operation: Operation,
+        for caller: Caller,
+        timeout: Duration,
+        metric: Metric.Event? = .rpcRequest,
+        complete: @escaping (RequestOutcome) -> Void
     ) {
         rpc.call(
-            target, from: source, for: caller, over: operation.transport, timeout: timeout,
+            target,
+            from: source,
+            for: caller,
+            over: operation.transport,
+            timeout: timeout,
             perform: { [unowned self] reply in
-                if let metric { target.metrics.count(metric, at: now) }
+                if let metric {
+                    target.metrics.count(metric, at: now)
+                }
+
                 let release = target.identity.release
                 guard release < source.identity.release else {
-                    return dispatch(operation, at: target, for: ReplyTarget(caller: caller, completion: reply))
+                    return dispatch(
+                        operation,
+                        at: target,
+                        for: ReplyTarget(caller: caller, completion: reply)
+                    )
                 }
-                let replyTarget = ReplyTarget(caller: caller, completion: { reply($0.map { $0.passing(release) }) })
+
+                let replyTarget = ReplyTarget(
+                    caller: caller,
+                    completion: { reply($0.map { $0.passing(release) }) }
+                )
+
                 dispatch(operation.passing(release), at: target, for: replyTarget)
-            }, complete: complete)
+            },
+            complete: complete
+        )
     }
 
     /// Handles a failed attempt. The request is retried later, or it fails with the error.
     private func failed(_ request: ForwardedRequest, _ error: ConsulError, at server: Agent? = nil) {
-        if let known = cachedReply(to: request) { return finish(.success(known), for: request.replyTarget) }
-        if request.agent.isTerminating { return failAtShutdown(request, error) }
-        request.lastError = error
-        if hold(request, after: error) { return }
-        if request.agent.server == nil {
-            request.agent.metrics.count(.clientRPCFailed, server.map { [$0.identity.nodeName] } ?? [], at: now)
+        if let known = cachedReply(to: request) {
+            return finish(.success(known), for: request.replyTarget)
         }
+        if request.agent.isTerminating {
+            return failAtShutdown(request, error)
+        }
+
+        request.lastError = error
+        if hold(request, after: error) {
+            return
+        }
+
+        if request.agent.server == nil {
+            request.agent.metrics.count(
+                .clientRPCFailed,
+                server.map { [$0.identity.nodeName] } ?? [],
+                at: now
+            )
+        }
+
         finish(.failure(error), for: request.replyTarget)
     }
 
@@ -151,10 +228,14 @@ extension Cluster {
     private func hold(_ request: ForwardedRequest, after error: ConsulError) -> Bool {
         let holdTimeout = request.agent.configuration.performance.rpcHoldTimeout
         guard now - request.startedAt <= holdTimeout + request.blockingTime,
-            request.operation.transport != .ownConnection, !request.agent.isLeaving,
+            request.operation.transport != .ownConnection,
+            !request.agent.isLeaving,
             error.isNoLeader || isRetriedRateLimit(request, error)
                 || (request.isRead && (error.isEndOfFile || isLostGRPC(request, error)))
-        else { return false }
+        else {
+            return false
+        }
+
         let ceiling = firstRetryPause(of: request.agent).nanoseconds << Int64(min(request.tries - 1, 16))
         let least = min(request.previousWait.nanoseconds, ceiling)
         request.previousWait = .nanoseconds(least + Int64(random.retries.below(UInt64(max(1, ceiling - least)))))
@@ -185,7 +266,11 @@ extension Cluster {
     /// attempt as well, so it takes a minute until the client gets the error.
     func retryOverGRPC(_ replyTarget: ReplyTarget) -> Bool {
         guard let (read, tries) = replyTarget.grpcRead, tries < 5 else { return false }
-        if replyTarget.caller.agent.isTerminating { return false }
+
+        if replyTarget.caller.agent.isTerminating {
+            return false
+        }
+
         var replyTarget = replyTarget
         replyTarget.grpcRead = (read, tries + 1)
         let pause = random.retries.duration(upTo: .seconds(min(1 << (tries - 1), 5)))
@@ -207,8 +292,12 @@ extension Cluster {
         case .frozen: return machines.hold(on: machine) { [unowned self] in retry(request) }
         case .dead: return
         }
+
         let caller = request.replyTarget.caller
-        if caller.isClient, !requests.isAwaiting(caller.id) { return }
+        if caller.isClient, !requests.isAwaiting(caller.id) {
+            return
+        }
+
         journal.held(caller.id, for: now - request.startedAt)
         forwardRequest(request)
     }
@@ -225,7 +314,9 @@ extension Cluster {
 
     /// Returns the agent itself if it is a server, otherwise the server that it would ask.
     func nearestServer(of agent: Agent) throws(ConsulError) -> Agent {
-        if agent.server != nil { return agent }
+        if agent.server != nil {
+            return agent
+        }
         guard let first = agent.servers.first else { throw .noKnownServers }
         return agents[first]
     }
@@ -233,29 +324,36 @@ extension Cluster {
     /// Returns the datacenters that a server knows: its own first, then the others, nearest first.
     func datacenters(knownTo agent: Agent) -> [String] {
         let others = agent.remoteServers.compactMap { name, servers in
-            servers.order.map { links.quality(from: agent.machine, to: agents[$0].machine).latency }.min().map {
-                (distance: $0, name: name)
-            }
+            servers.order
+                .map { links.quality(from: agent.machine, to: agents[$0].machine).latency }
+                .min()
+                .map { (distance: $0, name: name) }
         }
+
         return [agent.identity.datacenter] + others.sorted { $0 < $1 }.map(\.name)
     }
 
     /// Returns the first server in the list that the agent can reach and that knows of a leader.
     func reachableServer(of servers: ServerList?, from agent: Agent) -> Agent? {
-        servers?.order.lazy.map { self.agents[$0] }.first { target in
-            self.isHeard(target, by: agent) && target.server?.raft.silence(at: self.now) != nil
-        }
+        servers?.order.lazy
+            .map { self.agents[$0] }
+            .first { target in
+                self.isHeard(target, by: agent) && target.server?.raft.silence(at: self.now) != nil
+            }
     }
 
     /// Returns the server that a client agent asks next, or nil if it knows none.
     func serverToAsk(of agent: Agent) -> Agent? {
-        if agent.servers.rebalanceAt ?? now <= now { rebalance(&agent.servers, members: memberCount(seenBy: agent)) }
+        if agent.servers.rebalanceAt ?? now <= now {
+            rebalance(&agent.servers, members: memberCount(seenBy: agent))
+        }
         return agent.servers.first.map { agents[$0] }
     }
 
     private func rebalance(_ servers: inout ServerList, members: Int) {
         servers.shuffle(using: &random.servers)
         servers.rebalanceAt = now + servers.rebalanceDelay(members: members, using: &random.servers)
+
         // Servers that do not answer a ping move to the end.
         for _ in servers.order.indices {
             guard let first = servers.first, links[agents[first].machine] != .running else { break }
@@ -267,14 +365,19 @@ extension Cluster {
     /// server only logs and counts such a call.
     func refusal(of operation: Operation, at agent: Agent, for replyTarget: ReplyTarget) -> ConsulError? {
         guard agent.limits.mode != .disabled else { return nil }
+
         let call = RPCSpec(operation, for: replyTarget.caller)
         guard !agent.limits.allows(call.kind, at: now) else { return nil }
+
         let isEnforced = agent.limits.mode == .enforcing
         let limit = call.kind == .write ? "global/write" : "global/read"
         let values: KeyValuePairs = [
-            "rpc": call.name, "source_addr": replyTarget.caller.agent.identity.serverAddress, "limit_type": limit,
+            "rpc": call.name,
+            "source_addr": replyTarget.caller.agent.identity.serverAddress,
+            "limit_type": limit,
             "limit_enforced": "\(isEnforced)",
         ]
+
         let line = AgentLog.Line("agent.server.rpc-rate-limit", "RPC exceeded allowed rate limit", values)
         log(.debug, line, of: agent)
         agent.metrics.count(.rpcLimitExceeded, [limit, agent.limits.mode.rawValue, call.name], at: now)
@@ -285,9 +388,14 @@ extension Cluster {
 
 extension ConsulError {
     static let tooManyRequests = ConsulError(
-        .tooManyRequests, "rate limit exceeded, try again later or against a different server")
+        .tooManyRequests,
+        "rate limit exceeded, try again later or against a different server"
+    )
+
     static let tooManyForTheLeader = ConsulError(
         .serviceUnavailable,
-        "rate limit exceeded for operation that can only be performed by the leader, try again later")
+        "rate limit exceeded for operation that can only be performed by the leader, try again later"
+    )
+
     static let rpcRateExceeded = ConsulError(.tooManyRequests, "RPC rate limit exceeded")
 }

@@ -6,22 +6,47 @@ extension Cluster {
     /// Responds from the view if that is newer than the query's index, and parks the query otherwise.
     func readFromView(_ read: Read, _ streaming: Read.Streaming, for caller: Caller) {
         let agent = caller.agent
-        if agent.isTerminating { return respond(with: .subscriberShuttingDown, to: caller) }
+        if agent.isTerminating {
+            return respond(with: .subscriberShuttingDown, to: caller)
+        }
+
         let key = MaterializedView.Key(
-            datacenter: read.options.datacenter, token: read.options.token, parameters: streaming.parameters)
+            datacenter: read.options.datacenter,
+            token: read.options.token,
+            parameters: streaming.parameters
+        )
+
         let existing = agent.views[key]
-        if existing == nil { do { try streaming.validate() } catch { return respond(with: error, to: caller) } }
+        if existing == nil {
+            do {
+                try streaming.validate()
+            } catch {
+                return respond(with: error, to: caller)
+            }
+        }
+
         let view = existing ?? addView(key, of: read, at: agent)
         view.lastUsed = now
-        if view.index > read.options.minIndex { return respond(from: view, to: read, caller, isHit: existing != nil) }
+
+        if view.index > read.options.minIndex {
+            return respond(from: view, to: read, caller, isHit: existing != nil)
+        }
+
         let question = ParkedQuery.Question(
-            agent: agent.number, server: -1, target: caller.target, token: read.options.token, form: caller.form,
-            minIndex: read.options.minIndex)
+            agent: agent.number,
+            server: -1,
+            target: caller.target,
+            token: read.options.token,
+            form: caller.form,
+            minIndex: read.options.minIndex
+        )
+
         let query = parked.query(asking: question, .view(view, read), watching: [])
         if query.members.isEmpty {
             view.queries.removeAll { parked[$0] == nil }
             view.queries.append(query.id)
         }
+
         let wait = agent.configuration.queries.waitTime(read.options.maxWait)
         join(query, replyTarget: ReplyTarget(caller: caller), wait: wait)
     }
@@ -34,17 +59,30 @@ extension Cluster {
         if serverAgents.count > 1, let origin = view.latest?.origin {
             journal.read(caller.id, upTo: origin.appliedIndex, in: read.options.datacenter, now: now)
         }
-        var facts = ReadFacts(knownLeader: false, consistency: read.shownConsistency, backend: "streaming")
-        if read.options.useCache { facts.cache = ReadFacts.CacheFacts(isHit: isHit, age: .zero) }
+
+        var facts = ReadFacts(
+            knownLeader: false,
+            consistency: read.shownConsistency,
+            backend: "streaming"
+        )
+
+        if read.options.useCache {
+            facts.cache = ReadFacts.CacheFacts(isHit: isHit, age: .zero)
+        }
+
         respond(with: view.reply(for: caller, after: &requests.lastBody), facts: facts, to: caller)
     }
 
     /// Returns true if a query waits for the view.
-    func hasQueries(_ view: MaterializedView) -> Bool { view.queries.contains { parked[$0] != nil } }
+    func hasQueries(_ view: MaterializedView) -> Bool {
+        view.queries.contains { parked[$0] != nil }
+    }
 
     /// Ends the queries that wait for an agent's views, as if their wait were over.
     func abandonViewQueries(of agent: Agent) {
-        for view in agent.views.all { finishQueries(of: view, .abandoned) { _ in true } }
+        for view in agent.views.all {
+            finishQueries(of: view, .abandoned) { _ in true }
+        }
     }
 
     /// Ends the streaming of an agent that shuts down. Its subscribers and its own clients get errors.
@@ -53,13 +91,17 @@ extension Cluster {
             finishQueries(of: view, .error, error: .subscriberShuttingDown) { _ in true }
             remove(view, at: agent)
         }
-        if agent.identity.isServer { failStreams(to: agent, with: .publisherShuttingDown) }
+
+        if agent.identity.isServer {
+            failStreams(to: agent, with: .publisherShuttingDown)
+        }
     }
 
     // MARK: Updates
 
     private func subscribe(_ view: MaterializedView, at agent: Agent) {
         guard view.expiry != nil else { return }
+
         let subscription = Subscription(at: agent, to: view.read, in: agent.identity.datacenter) {
             [unowned self, unowned agent, weak view] event in
             guard let view else { return }
@@ -68,6 +110,7 @@ extension Cluster {
             case .failure(let error): subscriptionFailed(of: view, at: agent, with: error)
             }
         }
+
         subscription.view = view
         view.subscription = subscription
         attempt(subscription)
@@ -85,37 +128,63 @@ extension Cluster {
     private func subscriptionFailed(of view: MaterializedView, at agent: Agent, with error: ConsulError) {
         let values: KeyValuePairs = ["err": error.message, "failure_count": String(view.failures + 1)]
         log(.error, AgentLog.Line("agent.rpcclient.health", "subscribe call failed", values), of: agent)
+
         if error == .streamReset {
             view.latest = nil
         } else {
             finishQueries(of: view, .error, error: error) { _ in true }
         }
+
         view.failures += 1
-        later(view.retryDelay(using: &random.streams), at: agent) { [unowned self] in subscribe(view, at: agent) }
+        later(view.retryDelay(using: &random.streams), at: agent) { [unowned self] in
+            subscribe(view, at: agent)
+        }
     }
 
     private func finishQueries(
-        of view: MaterializedView, _ wake: JournalWake, error: ConsulError? = nil, where matches: (ParkedQuery) -> Bool
+        of view: MaterializedView,
+        _ wake: JournalWake,
+        error: ConsulError? = nil,
+        where matches: (ParkedQuery) -> Bool
     ) {
         for id in view.queries {
-            guard let query = parked[id], case .view(_, let read) = query.source, matches(query) else { continue }
+            guard let query = parked[id],
+                case .view(_, let read) = query.source,
+                matches(query)
+            else {
+                continue
+            }
+
             view.lastUsed = now
             parked.remove(query)
+
             for member in query.members {
                 let caller = member.replyTarget.caller
                 journal.woke(caller.id, wake, now: now)
                 machines.cancel(member.deadline)
-                if let error { respond(with: error, to: caller) } else { respond(from: view, to: read, caller) }
+
+                if let error {
+                    respond(with: error, to: caller)
+                } else {
+                    respond(from: view, to: read, caller)
+                }
             }
         }
     }
 
     // MARK: Adding and removing views
 
-    private func addView(_ key: MaterializedView.Key, of read: Read, at agent: Agent) -> MaterializedView {
-        while agent.views.isOverLimit, let unused = agent.views.leastRecentlyUsed(where: { !hasQueries($0) }) {
+    private func addView(
+        _ key: MaterializedView.Key,
+        of read: Read,
+        at agent: Agent
+    ) -> MaterializedView {
+        while agent.views.isOverLimit,
+            let unused = agent.views.leastRecentlyUsed(where: { !hasQueries($0) })
+        {
             remove(unused, at: agent)
         }
+
         let view = MaterializedView(key: key, read: read, at: now)
         agent.views.insert(view)
         scheduleExpiry(of: view, at: agent)
@@ -126,15 +195,25 @@ extension Cluster {
     private func scheduleExpiry(of view: MaterializedView, at agent: Agent) {
         let delay = view.lastUsed + MaterializedView.idleTimeout - now
         view.expiry = machines.later(delay, at: agent) { [unowned self] in
-            if hasQueries(view) { view.lastUsed = now }
-            if now - view.lastUsed < MaterializedView.idleTimeout { return scheduleExpiry(of: view, at: agent) }
+            if hasQueries(view) {
+                view.lastUsed = now
+            }
+            if now - view.lastUsed < MaterializedView.idleTimeout {
+                return scheduleExpiry(of: view, at: agent)
+            }
+
             remove(view, at: agent)
         }
     }
 
     private func remove(_ view: MaterializedView, at agent: Agent) {
-        if let expiry = view.expiry.take() { machines.cancel(expiry) }
-        if let subscription = view.subscription.take() { cancel(subscription) }
+        if let expiry = view.expiry.take() {
+            machines.cancel(expiry)
+        }
+        if let subscription = view.subscription.take() {
+            cancel(subscription)
+        }
+
         agent.views.remove(view)
     }
 }

@@ -3,11 +3,15 @@
 /// Parks blocking queries and calls, until a change wakes them or their wait is over.
 extension Cluster {
     func join(_ query: ParkedQuery, replyTarget: ReplyTarget, wait: Duration) {
-        let (id, member) = (query.id, replyTarget.caller.id)
+        let id = query.id
+        let member = replyTarget.caller.id
         let end = parked.keptDeadlines.removeValue(forKey: member) ?? now + wait
+
         // The timer belongs to the process in which the query waits, and does not fire while that is frozen.
         let holder = agents[query.question.server < 0 ? query.question.agent : query.question.server]
-        let deadline = machines.schedule(at: end, on: holder.machine) { [unowned self] in timeOut(id, member: member) }
+        let deadline = machines.schedule(at: end, on: holder.machine) { [unowned self] in
+            timeOut(id, member: member)
+        }
         parked.join(query, replyTarget: replyTarget, deadline: deadline)
         journal.parked(replyTarget.caller.id, now: now)
     }
@@ -22,12 +26,22 @@ extension Cluster {
     /// Runs the parked queries whose watched keys have changed, until nothing more changes.
     func wakeTouched() {
         while parked.hasChanges {
-            for query in parked.watching(parked.takeTouched()) where parked[query.id] != nil { rerun(query) }
+            for query in parked.watching(parked.takeTouched()) where parked[query.id] != nil {
+                rerun(query)
+            }
+
             continueLocalWork()
             for number in parked.takeChangedServers() {
-                guard let touched = agents[number].server?.store.takeTouched(), !parked.isEmpty else { continue }
+                guard let touched = agents[number].server?.store.takeTouched(),
+                    !parked.isEmpty
+                else {
+                    continue
+                }
+
                 for query in parked.watching(touched) where query.question.server == number {
-                    if parked[query.id] != nil { rerun(query) }
+                    if parked[query.id] != nil {
+                        rerun(query)
+                    }
                 }
             }
         }
@@ -42,12 +56,17 @@ extension Cluster {
                 if read.options.consistency == .consistent, !server.isLeader {
                     throw .internal(RaftError.notLeader.message)
                 }
+
                 var view = view(for: read, at: agent, on: server, earlierRuns: query.runs)
                 view.permissions = query.permissions
                 let reply = try read.run(&view)
                 query.permissions = view.permissions
                 query.runs += 1
-                if isNews(reply, for: query) { return finish(query, with: reply, facts: (read, agent, server)) }
+
+                if isNews(reply, for: query) {
+                    return finish(query, with: reply, facts: (read, agent, server))
+                }
+
                 query.lastIndex = reply.index
                 parked.rewatch(query, keys: view.watch.keys)
             case .agent(let token, let run):
@@ -55,12 +74,18 @@ extension Cluster {
                 var view = AgentView(agent: agent, cluster: self, token: token, now: now)
                 let reply = try run(&view)
                 query.runs += 1
-                if reply.finding != .unchanged { return finish(query, with: reply, facts: nil) }
+                if reply.finding != .unchanged {
+                    return finish(query, with: reply, facts: nil)
+                }
                 parked.rewatch(query, keys: view.watch.keys)
-            case .subscription(let stream, let read): publish(read, to: stream, query)
-            case .view: break
+            case .subscription(let stream, let read):
+                publish(read, to: stream, query)
+            case .view:
+                break
             }
-        } catch { finish(query, .error, with: .failure(error)) }
+        } catch {
+            finish(query, .error, with: .failure(error))
+        }
     }
 
     /// Returns true if the reply must wake the callers. The findings `.notFound` and `.unchanged` correspond to the two
@@ -68,22 +93,34 @@ extension Cluster {
     private func isNews(_ reply: Reply, for query: ParkedQuery) -> Bool {
         switch reply.finding {
         case .notFound:
-            if query.foundNothingBefore { parked.setMinIndex(max(1, reply.index), of: query) }
+            if query.foundNothingBefore {
+                parked.setMinIndex(max(1, reply.index), of: query)
+            }
             query.foundNothingBefore = true
-        case .unchanged: parked.setMinIndex(max(1, reply.index), of: query)
-        case .changed, .stateUnread: break
+        case .unchanged:
+            parked.setMinIndex(max(1, reply.index), of: query)
+        case .changed, .stateUnread:
+            break
         }
+
         return reply.index > query.minIndex
     }
 
     private func finish(
-        _ query: ParkedQuery, with reply: Reply, facts source: (Read, Agent, Server)?, wake: JournalWake = .key
+        _ query: ParkedQuery,
+        with reply: Reply,
+        facts source: (Read, Agent, Server)?,
+        wake: JournalWake = .key
     ) {
         guard let first = query.members.first?.replyTarget.caller else { return }
+
         if let (read, agent, server) = source {
             count(reply, to: read, from: agent, askedAt: first.startedAt, times: query.members.count)
-            for member in query.members { noteAge(of: server, at: agent, for: member.replyTarget.caller.id) }
+            for member in query.members {
+                noteAge(of: server, at: agent, for: member.replyTarget.caller.id)
+            }
         }
+
         let facts = source.map { self.facts(of: $0.0, from: $0.1, $0.2, askedBy: first) }
         finish(query, wake, with: .success(SharedReply(reply, facts: facts)))
     }
@@ -99,7 +136,9 @@ extension Cluster {
     }
 
     func cancelDeadline(of id: RequestID, in query: ParkedQuery) {
-        for member in query.members where member.replyTarget.caller.id == id { machines.cancel(member.deadline) }
+        for member in query.members where member.replyTarget.caller.id == id {
+            machines.cancel(member.deadline)
+        }
     }
 
     /// Answers a caller after its wait has timed out. What it reads has not changed since the last run. Consul does not
@@ -107,9 +146,13 @@ extension Cluster {
     private func timeOut(_ id: ParkedQuery.ID, member: RequestID) {
         guard let query = parked[id],
             let replyTarget = query.members.first(where: { $0.replyTarget.caller.id == member })?.replyTarget
-        else { return }
+        else {
+            return
+        }
+
         parked.leave(query, member: member)
         journal.woke(member, .timeout, now: now)
+
         do {
             switch query.source {
             case .read(let read, let agent, let server):
@@ -119,12 +162,21 @@ extension Cluster {
                 reply.index = query.lastIndex
                 finish(read, with: reply, from: agent, server, for: replyTarget)
             case .agent(let token, let run):
-                var view = AgentView(agent: replyTarget.caller.agent, cluster: self, token: token, now: now)
+                var view = AgentView(
+                    agent: replyTarget.caller.agent,
+                    cluster: self,
+                    token: token,
+                    now: now
+                )
                 finish(try run(&view), for: replyTarget)
-            case .view(let view, let read): respond(from: view, to: read, replyTarget.caller)
-            case .subscription: break
+            case .view(let view, let read):
+                respond(from: view, to: read, replyTarget.caller)
+            case .subscription:
+                break
             }
-        } catch { finish(.failure(error), for: replyTarget) }
+        } catch {
+            finish(.failure(error), for: replyTarget)
+        }
     }
 
     /// Ends blocking queries of a server with the replies that they already had, as Consul does when a snapshot
@@ -159,7 +211,11 @@ extension Cluster {
     // MARK: Time. After each event, the queries wake whose data has changed
 
     /// Advances the time, and runs every event that is due by then in order.
-    func advance(to time: Instant) { while machines.runNext(upTo: time) { wakeTouched() } }
+    func advance(to time: Instant) {
+        while machines.runNext(upTo: time) {
+            wakeTouched()
+        }
+    }
 
     /// Runs the events that are due now, such as immediate consequences of the last fact.
     func settle() {
@@ -175,13 +231,17 @@ extension Cluster {
     ///
     /// - Parameter includingDelays: true to wait for retries and timeouts as well, such as those without a leader.
     func settleRequests(upTo end: Instant, includingDelays: Bool = false) {
-        while let next = nextStepOfRequests(upTo: end, includingDelays: includingDelays) { advance(to: next) }
+        while let next = nextStepOfRequests(upTo: end, includingDelays: includingDelays) {
+            advance(to: next)
+        }
     }
 
     /// Returns the time to which `settleRequests` would advance first; nil if it has nothing to do.
     func nextStepOfRequests(upTo end: Instant, includingDelays: Bool = false) -> Instant? {
         guard let next = machines.nextDeadline, next <= end else { return nil }
-        if requests.hasClientAwaitingRetry(where: findsLeader) { return next }
+        if requests.hasClientAwaitingRetry(where: findsLeader) {
+            return next
+        }
         guard machines.messageCount > 0 || includingDelays else { return nil }
         return isRequestMoving(includingDelays: includingDelays) ? next : nil
     }
@@ -190,7 +250,9 @@ extension Cluster {
     /// a short pause, and not a wait for a fault to end.
     private func findsLeader(_ agent: Agent) -> Bool {
         serverAgents.contains { server in
-            guard server.identity.datacenter == agent.identity.datacenter, isHeard(server, by: agent) else {
+            guard server.identity.datacenter == agent.identity.datacenter,
+                isHeard(server, by: agent)
+            else {
                 return false
             }
             return server.isLeader || server.server?.raft.role == .candidate && machines.messageCount > 0
@@ -202,8 +264,13 @@ extension Cluster {
     ///
     /// - Parameter includingDelays: true to count requests that wait for a retry or a network timeout, too.
     private func isRequestMoving(includingDelays: Bool) -> Bool {
-        if let arrival = requests.lastStreamArrival, now < arrival { return true }
-        if includingDelays, parked.hasPendingViewRead { return true }
+        if let arrival = requests.lastStreamArrival, now < arrival {
+            return true
+        }
+        if includingDelays, parked.hasPendingViewRead {
+            return true
+        }
+
         var moving = requests.open.count - parked.memberCount
         if !includingDelays {
             moving -= requests.pausedClients + rpc.stuckClientCalls
@@ -211,10 +278,13 @@ extension Cluster {
                 moving -= waits.count
             }
         }
+
         moving -= requests.stuckCount + machines.heldCount
         return moving > 0
     }
 
     /// Returns true if an agent's write to the catalog waits for a timer or for a cut link.
-    private func isSyncStuck(of agent: Agent) -> Bool { requests.hasPaused(of: agent) || rpc.hasStuckCall(of: agent) }
+    private func isSyncStuck(of agent: Agent) -> Bool {
+        requests.hasPaused(of: agent) || rpc.hasStuckCall(of: agent)
+    }
 }

@@ -2,16 +2,32 @@
 
 extension Cluster {
     /// Starts a read on a server. For a consistent read, a quorum first confirms the leader.
-    func startRead(_ read: Read, on agent: Agent, _ server: Server, for replyTarget: ReplyTarget) throws(ConsulError) {
+    func startRead(
+        _ read: Read,
+        on agent: Agent,
+        _ server: Server,
+        for replyTarget: ReplyTarget
+    ) throws(ConsulError) {
         guard read.options.consistency == .consistent, !read.needsNoLeader else {
             return try runRead(read, on: agent, server, for: replyTarget)
         }
-        confirm(read, on: agent, server, for: replyTarget, until: now + agent.configuration.performance.rpcHoldTimeout)
+
+        confirm(
+            read,
+            on: agent,
+            server,
+            for: replyTarget,
+            until: now + agent.configuration.performance.rpcHoldTimeout
+        )
     }
 
     /// Runs a read once a quorum has confirmed the leader and all entries of earlier terms are applied.
     private func confirm(
-        _ read: Read, on agent: Agent, _ server: Server, for replyTarget: ReplyTarget, until limit: Instant
+        _ read: Read,
+        on agent: Agent,
+        _ server: Server,
+        for replyTarget: ReplyTarget,
+        until limit: Instant
     ) {
         verifyLeader(agent) { [unowned self] outcome in
             do throws(ConsulError) {
@@ -21,48 +37,85 @@ extension Cluster {
                     agent.metrics.measure(.rpcConsistentRead, since: start, at: now)
                     return try runRead(read, on: agent, server, for: replyTarget)
                 }
+
                 guard now < limit else { throw .notReadyForConsistentReads }
+
                 let pause = firstRetryPause(of: agent)
                 resumeRequest(after: pause, at: agent) { [unowned self] in
                     confirm(read, on: agent, server, for: replyTarget, until: limit)
                 }
-            } catch { finish(.failure(error), for: replyTarget) }
+            } catch {
+                finish(.failure(error), for: replyTarget)
+            }
         }
     }
 
     /// Runs a read for the first time. Parks a blocking query if nothing has changed since its index.
-    private func runRead(_ read: Read, on agent: Agent, _ server: Server, for replyTarget: ReplyTarget)
-        throws(ConsulError)
-    {
+    private func runRead(
+        _ read: Read,
+        on agent: Agent,
+        _ server: Server,
+        for replyTarget: ReplyTarget
+    ) throws(ConsulError) {
         var view = view(for: read, at: agent, on: server, earlierRuns: 0)
-        if let perform = read.perform { return self.perform(perform, view, for: read, replyTarget) }
+        if let perform = read.perform {
+            return self.perform(perform, view, for: read, replyTarget)
+        }
+
         let reply = try read.run(&view)
-        if read.isQuery && !read.usesCache { agent.metrics.count(.rpcQuery, at: now) }
-        guard read.options.blocks, reply.finding != .stateUnread, max(1, reply.index) <= read.options.minIndex else {
+        if read.isQuery && !read.usesCache {
+            agent.metrics.count(.rpcQuery, at: now)
+        }
+
+        guard read.options.blocks,
+            reply.finding != .stateUnread,
+            max(1, reply.index) <= read.options.minIndex
+        else {
             return finish(read, with: reply, from: agent, server, for: replyTarget)
         }
+
         let caller = replyTarget.caller
         let question = ParkedQuery.Question(
-            agent: caller.agent.number, server: agent.number, target: caller.target + read.bodyKey,
-            token: read.options.token, form: caller.form, minIndex: read.options.minIndex)
+            agent: caller.agent.number,
+            server: agent.number,
+            target: caller.target + read.bodyKey,
+            token: read.options.token,
+            form: caller.form,
+            minIndex: read.options.minIndex
+        )
+
         let query = parked.query(
-            asking: question, .read(read, on: agent, server), permissions: view.permissions,
-            foundNothing: reply.finding == .notFound, watching: view.watch.keys)
+            asking: question,
+            .read(read, on: agent, server),
+            permissions: view.permissions,
+            foundNothing: reply.finding == .notFound,
+            watching: view.watch.keys
+        )
+
         query.lastIndex = reply.index
         join(query, replyTarget: replyTarget, wait: waitTime(read.options.maxWait, at: agent))
     }
 
     /// Starts a read's asynchronous work, and answers when it is done.
-    private func perform(_ work: Read.Work, _ view: ReadView, for read: Read, _ replyTarget: ReplyTarget) {
+    private func perform(
+        _ work: Read.Work,
+        _ view: ReadView,
+        for read: Read,
+        _ replyTarget: ReplyTarget
+    ) {
         let replyTarget = replyTarget.completion == nil ? awaited(replyTarget) : replyTarget
         do {
             try work(view) { [unowned self] outcome in
                 switch outcome {
-                case .success(let reply): finish(read, with: reply, from: view.agent, view.server, for: replyTarget)
-                case .failure(let error): finish(.failure(error), for: replyTarget)
+                case .success(let reply):
+                    finish(read, with: reply, from: view.agent, view.server, for: replyTarget)
+                case .failure(let error):
+                    finish(.failure(error), for: replyTarget)
                 }
             }
-        } catch { finish(.failure(error), for: replyTarget) }
+        } catch {
+            finish(.failure(error), for: replyTarget)
+        }
     }
 
     /// Runs a read that does not block.
@@ -73,33 +126,59 @@ extension Cluster {
 
     func view(for read: Read, at agent: Agent, on server: Server, earlierRuns: Int) -> ReadView {
         ReadView(
-            cluster: self, agent: agent, server: server, token: read.options.token,
-            datacenters: read.needsNoLeader ? datacenters(knownTo: agent) : [], store: server.store,
-            isStreamed: read.isStreamed, watch: WatchSet(isRecording: read.options.blocks), earlierRuns: earlierRuns,
-            now: now, knowsLeader: server.knowsLeader, lastContact: server.lastContact(at: now),
-            oldestOnTheWay: read.oldestOnTheWay)
+            cluster: self,
+            agent: agent,
+            server: server,
+            token: read.options.token,
+            datacenters: read.needsNoLeader ? datacenters(knownTo: agent) : [],
+            store: server.store,
+            isStreamed: read.isStreamed,
+            watch: WatchSet(isRecording: read.options.blocks),
+            earlierRuns: earlierRuns,
+            now: now,
+            knowsLeader: server.knowsLeader,
+            lastContact: server.lastContact(at: now),
+            oldestOnTheWay: read.oldestOnTheWay
+        )
     }
 
-    func finish(_ read: Read, with reply: Reply, from agent: Agent, _ server: Server, for replyTarget: ReplyTarget) {
+    func finish(
+        _ read: Read,
+        with reply: Reply,
+        from agent: Agent,
+        _ server: Server,
+        for replyTarget: ReplyTarget
+    ) {
         count(reply, to: read, from: agent, askedAt: replyTarget.caller.startedAt)
         noteAge(of: server, at: agent, for: replyTarget.caller.id)
         var reply = reply
+
         // With ACLs, the body also depends on the token, whose permissions can expire.
         let isRestricted = agent.requests.acl.isEnabled || read.options.token.first == Authorizer.blindMark
         // Servers of other releases may have another answer at the same index.
         let hasOwnRelease = server.store.release == replyTarget.caller.agent.identity.release
-        if read.hasStableBody, !isRestricted, hasOwnRelease { reply.version = server.store.appliedIndex }
+        if read.hasStableBody, !isRestricted, hasOwnRelease {
+            reply.version = server.store.appliedIndex
+        }
+
         if isTooOld(read, server) {
             var read = read
             read.options.consistency = .default
             read.options.maxStale = .zero
             return dispatch(.read(read), at: agent, for: replyTarget)
         }
+
         let caller = replyTarget.caller
         guard !read.isPlain else { return finish(reply, for: replyTarget) }
+
         var facts = facts(of: read, from: agent, server, askedBy: caller)
-        if reply.finding == .stateUnread { (facts.knownLeader, facts.lastContact) = (false, .zero) }
+        if reply.finding == .stateUnread {
+            facts.knownLeader = false
+            facts.lastContact = .zero
+        }
+
         guard facts.cache != nil else { return finish(reply, facts: facts, for: replyTarget) }
+
         let shared = SharedReply(reply, facts: facts)
         caller.agent.cache.keep(shared, to: read, by: caller, at: now)
         finish(.success(shared), for: replyTarget)
@@ -114,19 +193,30 @@ extension Cluster {
     /// Returns true if a stale answer is older than the client allows, so that the leader must answer
     /// (`MaxStaleDuration`).
     private func isTooOld(_ read: Read, _ server: Server) -> Bool {
-        guard read.options.consistency == .stale, read.showsConsistency, read.options.maxStale > .zero else {
+        guard read.options.consistency == .stale,
+            read.showsConsistency,
+            read.options.maxStale > .zero
+        else {
             return false
         }
+
         return server.lastContact(at: now) > read.options.maxStale
     }
 
     func facts(of read: Read, from agent: Agent, _ server: Server, askedBy caller: Caller) -> ReadFacts {
         var facts = ReadFacts(
-            knownLeader: server.knowsLeader || now < server.replayEnd, lastContact: server.lastContact(at: now))
+            knownLeader: server.knowsLeader || now < server.replayEnd,
+            lastContact: server.lastContact(at: now)
+        )
+
         facts.consistency = read.shownConsistency
         guard read.usesCache, let type = read.cacheType else { return facts }
+
         let cached = caller.agent.cache.touch(read, by: caller, at: now)
-        if !cached.isHit && read.isQuery { agent.metrics.count(.rpcQuery, at: now) }
+        if !cached.isHit && read.isQuery {
+            agent.metrics.count(.rpcQuery, at: now)
+        }
+
         countCached(type, isHit: cached.isHit, at: caller.agent)
         facts.cache = cached
         return facts
@@ -135,10 +225,16 @@ extension Cluster {
     /// Returns the agent's cached reply, for a request that no server can answer. Replies that age are only used until
     /// they are too old.
     func cachedReply(to request: ForwardedRequest) -> SharedReply? {
-        guard case .read(let read) = request.operation, read.usesCache, !read.agesInCache, !read.options.blocks,
+        guard case .read(let read) = request.operation,
+            read.usesCache,
+            !read.agesInCache,
+            !read.options.blocks,
             request.replyTarget.caller.agent === request.agent,
             let known = request.agent.cache.reply(to: read, by: request.replyTarget.caller)
-        else { return nil }
+        else {
+            return nil
+        }
+
         var facts = known.facts
         facts?.cache = request.agent.cache.touch(read, by: request.replyTarget.caller, at: now)
         return SharedReply(known.reply, facts: facts)
@@ -146,32 +242,49 @@ extension Cluster {
 
     // MARK: Writes: the leader prepares them, logs them, and answers when the entry is applied
 
-    func startWrite(_ write: Write, on leader: Agent, _ server: Server, for replyTarget: ReplyTarget)
-        throws(ConsulError)
-    {
+    func startWrite(
+        _ write: Write,
+        on leader: Agent,
+        _ server: Server,
+        for replyTarget: ReplyTarget
+    ) throws(ConsulError) {
         let startedAt = now
         let finished = { [unowned self] in
-            if let metric = write.metric { leader.metrics.measure(metric, since: startedAt, at: now) }
+            if let metric = write.metric {
+                leader.metrics.measure(metric, since: startedAt, at: now)
+            }
         }
+
         var view = LeaderView(
-            cluster: self, agent: leader, token: write.token, store: server.store, now: clock(of: leader),
-            random: server.random)
+            cluster: self,
+            agent: leader,
+            token: write.token,
+            store: server.store,
+            now: clock(of: leader),
+            random: server.random
+        )
+
         view.fetched = write.fetched
         let prepared: Prepared
-        do { prepared = try write.prepare(&view) } catch {
+        do {
+            prepared = try write.prepare(&view)
+        } catch {
             finished()
             throw error
         }
+
         server.random = view.random
         for session in view.renewedSessions {
             server.leadership?.sessions?.restart(session)
             heartbeats.renewed(session.id, through: replyTarget.caller.agent.number)
         }
+
         switch prepared {
         case .reply(let reply):
             finished()
             finish(reply, for: replyTarget)
-        case .fetch(let request): fetch(request, for: write, on: leader, server, replyTarget)
+        case .fetch(let request):
+            fetch(request, for: write, on: leader, server, replyTarget)
         case .perform(let work):
             work(self, leader) { [unowned self] in
                 finished()
@@ -180,7 +293,9 @@ extension Cluster {
         case .propose(let command, let render):
             propose(command, on: leader) { [unowned self] outcome in
                 finished()
-                do throws(ConsulError) { finish(try render(outcome.get()), for: replyTarget) } catch {
+                do throws(ConsulError) {
+                    finish(try render(outcome.get()), for: replyTarget)
+                } catch {
                     finish(.failure(error), for: replyTarget)
                 }
             }

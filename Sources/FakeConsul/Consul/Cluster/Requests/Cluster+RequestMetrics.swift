@@ -5,6 +5,7 @@ extension Cluster {
     func measure(_ caller: Caller, isRefused: Bool = false) {
         let agent = caller.agent
         let isRead = caller.client.map { $0.method == .get || $0.method == .head } ?? true
+
         // For a write, 2.1 ms is the typical work of a real agent, including the log entry.
         agent.metrics.measure(caller.metric, since: caller.startedAt, work: isRead ? nil : 2.1, at: now)
         if let call = caller.catalogCall {
@@ -16,6 +17,7 @@ extension Cluster {
                 agent.metrics.count(.clientAPIError, [name, agent.identity.nodeName], at: now)
             }
         }
+
         logFinished(caller)
     }
 
@@ -23,23 +25,36 @@ extension Cluster {
     ///
     /// - Parameter times: the number of callers that share the read.
     func count(_ reply: Reply, to read: Read, from agent: Agent, askedAt start: Instant, times: Int = 1) {
-        if let metric = read.metric { agent.metrics.measure(metric, since: start, at: now) }
+        if let metric = read.metric {
+            agent.metrics.measure(metric, since: start, at: now)
+        }
+
         guard let lookup = reply.lookup else { return }
-        for _ in 0..<times { lookup.count(on: agent, at: now) }
+
+        for _ in 0..<times {
+            lookup.count(on: agent, at: now)
+        }
     }
 
     /// Counts the accesses to the cached root certificates of the mesh. Servers cache them when they see their first
     /// leader.
     func countRoots(of agent: Agent) {
         let type = "connect-ca-root"
-        guard agent.configuration.connect.isEnabled, !agent.metrics.hasCounted(.cacheMissNew, [type]) else { return }
+        guard agent.configuration.connect.isEnabled,
+            !agent.metrics.hasCounted(.cacheMissNew, [type])
+        else {
+            return
+        }
+
         countCached(type, isHit: false, at: agent)
         agent.metrics.count(.cacheMissBlock, [type], at: now)
         agent.metrics.count(.cacheHit, [type], by: 3, at: now)
     }
 
     func countCached(_ type: String, isHit: Bool, at agent: Agent) {
-        if isHit { return agent.metrics.count(.cacheHit, [type], at: now) }
+        if isHit {
+            return agent.metrics.count(.cacheHit, [type], at: now)
+        }
         agent.metrics.count(.cacheMissNew, [type], at: now)
         agent.metrics.count(.cacheFetchSuccess, ["false"], at: now)
         agent.metrics.count(.cacheTypeFetchSuccess, [type, "false"], at: now)
@@ -47,7 +62,10 @@ extension Cluster {
 
     func logFinished(_ caller: Caller) {
         guard let client = caller.client, wantsDebugging(caller.agent) else { return }
-        let latency = AgentLog.Line.Value(name: "latency", text: GoDuration.format(now - caller.startedAt))
+        let latency = AgentLog.Line.Value(
+            name: "latency",
+            text: GoDuration.format(now - caller.startedAt)
+        )
         log(.debug, line("Request finished", of: caller, client, latency), of: caller.agent)
     }
 
@@ -58,22 +76,32 @@ extension Cluster {
         log(.error, line("Request error", of: caller, client, reason), of: caller.agent)
     }
 
-    private func line(_ message: String, of caller: Caller, _ client: Caller.Client, _ outcome: AgentLog.Line.Value)
-        -> AgentLog.Line
-    {
+    private func line(
+        _ message: String,
+        of caller: Caller,
+        _ client: Caller.Client,
+        _ outcome: AgentLog.Line.Value
+    ) -> AgentLog.Line {
         var line = AgentLog.Line(
-            "agent.http", message,
+            "agent.http",
+            message,
             [
-                "method": client.method.name, "url": Redaction.url(path: caller.path, query: caller.query),
+                "method": client.method.name,
+                "url": Redaction.url(path: caller.path, query: caller.query),
                 "from": client.address,
-            ])
+            ]
+        )
+
         line.values.append(outcome)
         return line
     }
 
     /// Returns true if anybody reads debug lines. Writing one often costs more than the request itself.
     private func wantsDebugging(_ agent: Agent) -> Bool {
-        if agent.requests.logsEachRequest { return true }
+        if agent.requests.logsEachRequest {
+            return true
+        }
+
         return agent.streams.contains { stream in
             guard case .log(let least, _) = stream.source else { return false }
             return least <= .debug

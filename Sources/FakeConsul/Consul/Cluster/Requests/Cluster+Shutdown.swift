@@ -9,11 +9,16 @@ extension Cluster {
     func endRequests(of agent: Agent) {
         endStreaming(of: agent)
         dropCachedQueries(of: agent)
-        if agent.identity.isServer { abandonQueries(on: agent)() }
+
+        if agent.identity.isServer {
+            abandonQueries(on: agent)()
+        }
+
         for request in requests.takePaused(at: agent) {
             request.isCancelled = true
             failAtShutdown(request, request.lastError ?? .connectionPoolClosed)
         }
+
         rpc.closeConnections(from: agent)
     }
 
@@ -41,5 +46,6 @@ extension Cluster {
 extension ConsulError {
     /// The agent has closed its pool of RPC connections.
     static let connectionPoolClosed = ConsulError.internal(
-        "rpc error getting client: failed to get conn: rpc error: shutdown")
+        "rpc error getting client: failed to get conn: rpc error: shutdown"
+    )
 }

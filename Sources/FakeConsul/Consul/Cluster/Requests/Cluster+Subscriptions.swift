@@ -12,46 +12,70 @@ extension Cluster {
     /// Opens a stream to the agent's current server.
     func attempt(_ subscription: Subscription) {
         guard !subscription.isCancelled else { return }
+
         let agent = subscription.agent
         subscription.attempts += 1
         guard let server = streamingServer(of: agent, in: subscription.datacenter) else {
             return retry(subscription, after: .noServerAddresses)
         }
+
         // A failed dial does not make the agent choose another server. Gossip has to remove this one.
-        if links[server.machine] == .dead, links.passesBothWays(between: agent.machine, and: server.machine) {
+        if links[server.machine] == .dead,
+            links.passesBothWays(between: agent.machine, and: server.machine)
+        {
             return retry(subscription, after: .streamRefused(by: server.identity, from: agent.identity))
         }
+
         let stream = SubscriptionStream(of: subscription, to: server)
         subscription.stream = stream
         agent.streamConnections.streams.append(stream)
-        if isSilent(server, for: agent) { return startKeepAlive(of: stream, at: agent) }
+
+        if isSilent(server, for: agent) {
+            return startKeepAlive(of: stream, at: agent)
+        }
+
         sendRequest(of: stream, from: agent)
     }
 
     func cancel(_ subscription: Subscription) {
         subscription.isCancelled = true
-        if let stream = subscription.stream { close(stream) }
+        if let stream = subscription.stream {
+            close(stream)
+        }
     }
 
     /// Returns the server for a new stream. A server begins with itself, until its first rebalance.
     private func streamingServer(of agent: Agent, in datacenter: String) -> Agent? {
         let known = knownServers(of: agent, in: datacenter)
         var servers = agent.streamConnections.servers[datacenter] ?? ServerList()
-        for number in servers.order where !known.contains(number) { servers.remove(number) }
-        for number in known { servers.add(number) }
+        for number in servers.order where !known.contains(number) {
+            servers.remove(number)
+        }
+
+        for number in known {
+            servers.add(number)
+        }
+
         let firstRebalance = agent.server == nil ? now : agent.startedAt + ServerList.minRebalanceDelay
         if servers.rebalanceAt ?? firstRebalance <= now {
             servers.shuffle(using: &random.streams)
-            let delay = servers.rebalanceDelay(members: memberCount(seenBy: agent), using: &random.streams)
+            let delay = servers.rebalanceDelay(
+                members: memberCount(seenBy: agent),
+                using: &random.streams
+            )
             servers.rebalanceAt = now + delay
         }
+
         agent.streamConnections.servers[datacenter] = servers.isEmpty ? nil : servers
         return servers.first.map { agents[$0] }
     }
 
     private func knownServers(of agent: Agent, in datacenter: String) -> [Int] {
-        guard datacenter == agent.identity.datacenter else { return agent.remoteServers[datacenter]?.order ?? [] }
+        guard datacenter == agent.identity.datacenter else {
+            return agent.remoteServers[datacenter]?.order ?? []
+        }
         guard agent.server != nil else { return agent.servers.order }
+
         let peers = serverAgents.filter { peer in
             peer !== agent && peer.identity.datacenter == datacenter && canLookUp(peer, from: agent)
         }
@@ -61,13 +85,17 @@ extension Cluster {
     private func sendRequest(of stream: SubscriptionStream, from agent: Agent) {
         stream.isRequestPending = false
         let server = stream.server
-        if server === agent { return accept(stream) }
+        if server === agent {
+            return accept(stream)
+        }
+
         let delay = machines.travelTime(from: agent.machine, to: server.machine)
         sendMessage(of: stream, to: server, after: delay) { [unowned self] in accept(stream) }
     }
 
     private func received(_ event: Subscription.Event, on stream: SubscriptionStream) {
         guard let subscription = stream.subscription else { return }
+
         let agent = subscription.agent
         switch event {
         case .success:
@@ -92,12 +120,17 @@ extension Cluster {
 
     private func close(_ stream: SubscriptionStream) {
         guard let subscription = stream.subscription else { return }
+
         stream.deliveredIndex = stream.appliedIndex
         stream.subscription = nil
         stream.pendingEvent = nil
         subscription.stream = nil
         subscription.agent.streamConnections.streams.removeAll { $0 === stream }
-        if let keepAlive = stream.keepAlive.take() { machines.cancel(keepAlive.event) }
+
+        if let keepAlive = stream.keepAlive.take() {
+            machines.cancel(keepAlive.event)
+        }
+
         stopPublishing(to: stream)
     }
 
@@ -105,7 +138,11 @@ extension Cluster {
 
     private func accept(_ stream: SubscriptionStream) {
         guard isServed(stream) else { return }
-        if stream.server.isTerminating { return send(.failure(.publisherShuttingDown), on: stream) }
+
+        if stream.server.isTerminating {
+            return send(.failure(.publisherShuttingDown), on: stream)
+        }
+
         switch stream.server.faults.gray {
         case nil: start(stream)
         case .error(let text)?: send(.failure(.internal(text)), on: stream)
@@ -131,22 +168,40 @@ extension Cluster {
 
     private func start(_ stream: SubscriptionStream) {
         guard isServed(stream), let subscription = stream.subscription else { return }
+
         let server = stream.server
         let release = server.identity.release
         var read = subscription.read
         if release < subscription.agent.identity.release {
             read.oldestOnTheWay = min(release, read.oldestOnTheWay ?? release)
         }
-        let caller = Caller.itself(subscription.agent, id: requests.takeInternalID(), purpose: "subscribe", at: now)
+
+        let caller = Caller.itself(
+            subscription.agent,
+            id: requests.takeInternalID(),
+            purpose: "subscribe",
+            at: now
+        )
+
         if let error = refusal(of: .read(read), at: server, for: ReplyTarget(caller: caller)) {
             return send(.failure(error), on: stream)
         }
+
         guard read.options.datacenter != server.identity.datacenter else {
-            return startPublishing(read, to: stream, until: now + server.configuration.performance.rpcHoldTimeout)
+            return startPublishing(
+                read,
+                to: stream,
+                until: now + server.configuration.performance.rpcHoldTimeout
+            )
         }
+
         let forwarded = Subscription(at: server, to: read, in: read.options.datacenter) {
-            [unowned self, weak stream] event in if let stream { send(event, on: stream) }
+            [unowned self, weak stream] event in
+            if let stream {
+                send(event, on: stream)
+            }
         }
+
         forwarded.view = subscription.view
         stream.forwarded = forwarded
         attempt(forwarded)
@@ -155,13 +210,26 @@ extension Cluster {
     /// Sends the first result, and watches for changes. A server that has never had a leader waits for one first.
     private func startPublishing(_ read: Read, to stream: SubscriptionStream, until limit: Instant) {
         let agent = stream.server
-        guard isServed(stream), let subscriber = stream.subscription?.agent, let server = agent.server else { return }
+        guard isServed(stream),
+            let subscriber = stream.subscription?.agent,
+            let server = agent.server
+        else {
+            return
+        }
         guard canAnswerLocally(.read(read), at: agent, server) else {
             guard now < limit else { return send(.failure(.noClusterLeader), on: stream) }
             let pause = firstRetryPause(of: agent)
-            return later(pause, at: agent) { [unowned self] in startPublishing(read, to: stream, until: limit) }
+            return later(pause, at: agent) { [unowned self] in
+                startPublishing(read, to: stream, until: limit)
+            }
         }
-        let query = parked.add(subscriber: subscriber.number, at: agent.number, .subscription(stream, read))
+
+        let query = parked.add(
+            subscriber: subscriber.number,
+            at: agent.number,
+            .subscription(stream, read)
+        )
+
         stream.query = query.id
         publish(read, to: stream, query)
     }
@@ -169,9 +237,14 @@ extension Cluster {
     /// Runs a subscription's read, and sends the result.
     func publish(_ read: Read, to stream: SubscriptionStream, _ query: ParkedQuery) {
         guard let server = stream.server.server else { return }
+
         var view = view(for: read, at: stream.server, on: server, earlierRuns: 0)
         view.watch = WatchSet()
-        if stream.server.requests.acl.isEnabled { view.watchTokens() }
+
+        if stream.server.requests.acl.isEnabled {
+            view.watchTokens()
+        }
+
         do {
             let reply = try read.run(&view)
             parked.rewatch(query, keys: view.watch.keys)
@@ -185,8 +258,12 @@ extension Cluster {
     }
 
     private func stopPublishing(to stream: SubscriptionStream) {
-        if let id = stream.query.take(), let query = parked[id] { parked.remove(query) }
-        if let forwarded = stream.forwarded.take() { cancel(forwarded) }
+        if let id = stream.query.take(), let query = parked[id] {
+            parked.remove(query)
+        }
+        if let forwarded = stream.forwarded.take() {
+            cancel(forwarded)
+        }
     }
 
     /// Ends all streams that a server serves.
@@ -201,6 +278,7 @@ extension Cluster {
     /// Sends an event to the subscriber. An error ends the stream.
     private func send(_ event: Subscription.Event, on stream: SubscriptionStream) {
         guard let agent = stream.subscription?.agent, !stream.hasFailed else { return }
+
         var event = event
         switch event {
         case .success(var update):
@@ -214,27 +292,46 @@ extension Cluster {
             stream.hasFailed = true
             stopPublishing(to: stream)
         }
-        if stream.server === agent { return received(event, on: stream) }
+
+        if stream.server === agent {
+            return received(event, on: stream)
+        }
+
         stream.pendingEvent = event
         sendPendingEvent(of: stream, to: agent)
     }
 
     private func sendPendingEvent(of stream: SubscriptionStream, to agent: Agent) {
         let server = stream.server
-        guard links[agent.machine] == .running, links.passes(from: server.machine, to: agent.machine),
+        guard links[agent.machine] == .running,
+            links.passes(from: server.machine, to: agent.machine),
             let event = stream.pendingEvent.take()
-        else { return }
-        let arrival = max(now + machines.travelTime(from: server.machine, to: agent.machine), stream.lastArrival ?? now)
+        else {
+            return
+        }
+
+        let arrival = max(
+            now + machines.travelTime(from: server.machine, to: agent.machine),
+            stream.lastArrival ?? now
+        )
+
         stream.lastArrival = arrival
-        sendMessage(of: stream, to: agent, after: arrival - now) { [unowned self] in received(event, on: stream) }
+        sendMessage(of: stream, to: agent, after: arrival - now) { [unowned self] in
+            received(event, on: stream)
+        }
     }
 
     /// Sends a message of a stream. A paused clock advances for it if that is quick, or if a client waits for it.
     private func sendMessage(
-        of stream: SubscriptionStream, to agent: Agent, after delay: Duration, _ arrived: @escaping () -> Void
+        of stream: SubscriptionStream,
+        to agent: Agent,
+        after delay: Duration,
+        _ arrived: @escaping () -> Void
     ) {
         let isAwaited = stream.subscription?.view.map { $0.latest == nil || hasQueries($0) } ?? false
-        if isAwaited || delay <= Self.longestLead { requests.expectStreamMessage(at: now + delay) }
+        if isAwaited || delay <= Self.longestLead {
+            requests.expectStreamMessage(at: now + delay)
+        }
         machines.send(to: agent.machine, after: delay, arrived)
     }
 
@@ -243,30 +340,54 @@ extension Cluster {
     /// Checks all streams after a change of links, or those of an agent whose process has changed.
     func reviewStreams(at changed: Agent?) {
         if let changed, !changed.identity.isServer {
-            for stream in changed.streamConnections.streams { review(stream, of: changed) }
+            for stream in changed.streamConnections.streams {
+                review(stream, of: changed)
+            }
             return
         }
-        for agent in agents { for stream in agent.streamConnections.streams { review(stream, of: agent) } }
+
+        for agent in agents {
+            for stream in agent.streamConnections.streams {
+                review(stream, of: agent)
+            }
+        }
     }
 
     private func review(_ stream: SubscriptionStream, of agent: Agent) {
         guard links[agent.machine] != .dead else { return close(stream) }
+
         let server = stream.server
         guard stream.subscription != nil, server !== agent else { return }
+
         if links[server.machine] == .dead || server.incarnation != stream.serverIncarnation {
             send(.failure(.streamEndOfFile), on: stream)
         }
+
         if isSilent(server, for: agent) {
-            if stream.keepAlive == nil { startKeepAlive(of: stream, at: agent) }
+            if stream.keepAlive == nil {
+                startKeepAlive(of: stream, at: agent)
+            }
             return
         }
-        guard let keepAlive = stream.keepAlive.take() else { return sendPendingEvent(of: stream, to: agent) }
+
+        guard let keepAlive = stream.keepAlive.take() else {
+            return sendPendingEvent(of: stream, to: agent)
+        }
+
         machines.cancel(keepAlive.event)
         // TCP retransmits after a pause.
-        let pause = random.streams.duration(upTo: min(now - keepAlive.silentSince, RPCNetwork.retransmissionPause))
+        let pause = random.streams.duration(
+            upTo: min(
+                now - keepAlive.silentSince,
+                RPCNetwork.retransmissionPause
+            )
+        )
+
         machines.schedule(at: now + pause) { [unowned self] in
             guard stream.subscription != nil, !isSilent(server, for: agent) else { return }
-            if stream.isRequestPending { sendRequest(of: stream, from: agent) }
+            if stream.isRequestPending {
+                sendRequest(of: stream, from: agent)
+            }
             sendPendingEvent(of: stream, to: agent)
         }
     }
@@ -290,10 +411,16 @@ extension Cluster {
     private func keepAliveDeadline(of stream: SubscriptionStream, at agent: Agent) -> Instant {
         let connections = agent.streamConnections
         let sibling = connections.streams.first { $0.server === stream.server && $0.keepAlive != nil }
-        if let deadline = sibling?.keepAlive?.deadline { return deadline }
-        guard !stream.isRequestPending, let lastReceived = connections.lastReceived[stream.server.number] else {
+        if let deadline = sibling?.keepAlive?.deadline {
+            return deadline
+        }
+
+        guard !stream.isRequestPending,
+            let lastReceived = connections.lastReceived[stream.server.number]
+        else {
             return now + Self.keepAliveTimeout
         }
+
         let interval = Self.keepAliveInterval.nanoseconds
         let pings = (now - lastReceived).nanoseconds / interval + 1
         return lastReceived + .nanoseconds(pings * interval) + Self.keepAliveTimeout

@@ -5,8 +5,21 @@ enum ConfiguredAddress: Sendable, Hashable, CustomStringConvertible {
     /// The path of a Unix socket.
     case unix(String)
 
-    var isUnix: Bool { if case .unix = self { true } else { false } }
-    var ip: IPAddress? { if case .ip(let address, _) = self { address } else { nil } }
+    var isUnix: Bool {
+        if case .unix = self {
+            true
+        } else {
+            false
+        }
+    }
+
+    var ip: IPAddress? {
+        if case .ip(let address, _) = self {
+            address
+        } else {
+            nil
+        }
+    }
 
     var description: String {
         switch self {
@@ -23,6 +36,7 @@ struct AddressExpander {
     /// Returns the addresses in the text. If one is invalid, reports an error and returns none.
     func targets(_ name: String, _ text: String?, port: Int = 0) -> [ConfiguredAddress] {
         guard let text, let expanded = expand(name, text) else { return [] }
+
         var targets: [ConfiguredAddress] = []
         for word in words(expanded) {
             if word.hasPrefix("unix://") {
@@ -34,22 +48,30 @@ struct AddressExpander {
                 return []
             }
         }
+
         return targets
     }
 
-    func addresses(_ name: String, _ text: String?) -> [IPAddress] { addresses(name, targets(name, text)) }
+    func addresses(_ name: String, _ text: String?) -> [IPAddress] {
+        addresses(name, targets(name, text))
+    }
 
     /// Returns the only IP address in the text, or nil if it is empty or invalid.
     func address(_ name: String, _ text: String?) -> IPAddress? {
         let targets = targets(name, text)
-        if targets.count < 2 { return addresses(name, targets).first }
+        if targets.count < 2 {
+            return addresses(name, targets).first
+        }
+
         let list = targets.map { $0.ip?.description ?? $0.description }.joined(separator: " ")
         report.fail("\(name): multiple addresses found: \(list)")
         return nil
     }
 
     private func addresses(_ name: String, _ targets: [ConfiguredAddress]) -> [IPAddress] {
-        if !targets.contains(where: \.isUnix) { return targets.compactMap(\.ip) }
+        if !targets.contains(where: \.isUnix) {
+            return targets.compactMap(\.ip)
+        }
         report.fail("\(name) cannot be a unix socket")
         return []
     }
@@ -66,16 +88,25 @@ struct AddressExpander {
         let words = words(
             try attempt(
                 AddressTemplate.expand(text, with: interfaces),
-                failure: "Invalid DNS recursor template \(GoQuote.quote(text))"))
+                failure: "Invalid DNS recursor template \(GoQuote.quote(text))"
+            )
+        )
+
         if let socket = words.first(where: { $0.hasPrefix("unix://") }) {
             throw FormatError("DNS Recursors cannot be unix sockets: \(socket)")
         }
+
         return words
     }
 
     private func expand(_ name: String, _ text: String) -> String? {
-        if text.isEmpty { return nil }
-        do { return try AddressTemplate.expand(text, with: interfaces) } catch {
+        if text.isEmpty {
+            return nil
+        }
+
+        do {
+            return try AddressTemplate.expand(text, with: interfaces)
+        } catch {
             report.fail("\(name): error parsing \(GoQuote.quote(text)): \(error.message)")
             return nil
         }

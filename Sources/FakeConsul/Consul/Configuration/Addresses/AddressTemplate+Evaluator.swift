@@ -14,7 +14,9 @@ extension AddressTemplate {
         private var steps = 0
 
         /// How the execution continues after a list of nodes.
-        private enum Flow { case normal, `break`, `continue` }
+        private enum Flow {
+            case normal, `break`, `continue`
+        }
 
         init(interfaces: NetworkInterfaces) {
             functions = AddressFunctions(interfaces: interfaces)
@@ -32,7 +34,10 @@ extension AddressTemplate {
         }
 
         static func checkSize(of text: String) throws(FormatError) {
-            try refuse(if: text.utf8.count > maxTextSize, "the template produces more than \(maxTextSize) bytes")
+            try refuse(
+                if: text.utf8.count > maxTextSize,
+                "the template produces more than \(maxTextSize) bytes"
+            )
         }
 
         // MARK: Nodes
@@ -41,58 +46,93 @@ extension AddressTemplate {
             for node in nodes {
                 try countStep()
                 switch node {
-                case .text(let text): output += text
+                case .text(let text):
+                    output += text
                 case .action(let pipeline):
                     let value = try evaluate(pipeline, dot: dot)
-                    if pipeline.variables.isEmpty { output += value.text }
+                    if pipeline.variables.isEmpty {
+                        output += value.text
+                    }
                 case .control(let keyword, let pipeline, let body, let otherwise):
                     let flow = try execute(keyword, pipeline, body: body, otherwise: otherwise, dot: dot)
-                    if flow != .normal { return flow }
-                case .break: return .break
-                case .continue: return .continue
+                    if flow != .normal {
+                        return flow
+                    }
+                case .break:
+                    return .break
+                case .continue:
+                    return .continue
                 }
+
                 try Self.checkSize(of: output)
             }
+
             return .normal
         }
 
         private mutating func execute(
-            _ keyword: Keyword, _ pipeline: Pipeline, body: [Node], otherwise: [Node], dot: Value
+            _ keyword: Keyword,
+            _ pipeline: Pipeline,
+            body: [Node],
+            otherwise: [Node],
+            dot: Value
         ) throws(FormatError) -> Flow {
             let outerVariables = variables.count
             defer { variables.removeSubrange(outerVariables...) }
             let value = try evaluate(pipeline, dot: dot)
             switch keyword {
-            case .if: return try execute(value.isTrue ? body : otherwise, dot: dot)
-            case .with: return try value.isTrue ? execute(body, dot: value) : execute(otherwise, dot: dot)
+            case .if:
+                return try execute(value.isTrue ? body : otherwise, dot: dot)
+            case .with:
+                return try value.isTrue ? execute(body, dot: value) : execute(otherwise, dot: dot)
             case .range:
                 let elements = try elements(of: value, variableCount: pipeline.variables.count)
-                if elements.isEmpty { return try execute(otherwise, dot: dot) }
+                if elements.isEmpty {
+                    return try execute(otherwise, dot: dot)
+                }
                 try iterate(over: elements, variables: pipeline.variables, body: body)
                 return .normal
             }
         }
 
-        private func elements(of value: Value, variableCount: Int) throws(FormatError) -> AnyCollection<Value> {
+        private func elements(
+            of value: Value,
+            variableCount: Int
+        ) throws(FormatError) -> AnyCollection<Value> {
             switch value {
-            case .addresses(let addresses): return AnyCollection(addresses.map(Value.address))
+            case .addresses(let addresses):
+                return AnyCollection(addresses.map(Value.address))
             case .number(let count):
-                try refuse(if: variableCount > 1, "can't use \(count) to iterate over more than one variable")
+                try refuse(
+                    if: variableCount > 1,
+                    "can't use \(count) to iterate over more than one variable"
+                )
                 return AnyCollection((0..<max(0, count)).lazy.map(Value.number))
-            default: throw FormatError("range can't iterate over \(value.text)")
+            default:
+                throw FormatError("range can't iterate over \(value.text)")
             }
         }
 
-        private mutating func iterate(over elements: AnyCollection<Value>, variables names: [String], body: [Node])
-            throws(FormatError)
-        {
+        private mutating func iterate(
+            over elements: AnyCollection<Value>,
+            variables names: [String],
+            body: [Node]
+        ) throws(FormatError) {
             let outerVariables = variables.count
             for (index, element) in elements.enumerated() {
-                if names.count == 2 { try assign(.number(index), to: names[0]) }
-                if let name = names.last { try assign(element, to: name) }
+                if names.count == 2 {
+                    try assign(.number(index), to: names[0])
+                }
+                if let name = names.last {
+                    try assign(element, to: name)
+                }
+
                 let flow = try execute(body, dot: element)
                 variables.removeSubrange(outerVariables...)
-                if flow == .break { return }
+
+                if flow == .break {
+                    return
+                }
             }
         }
 
@@ -116,27 +156,45 @@ extension AddressTemplate {
             var piped: Value?
             for command in pipeline.commands {
                 if case .function(let name) = command[0] {
-                    piped = try call(name, Array(command.dropFirst()) + (piped.map { [.literal($0)] } ?? []), dot: dot)
+                    piped = try call(
+                        name,
+                        Array(command.dropFirst()) + (piped.map { [.literal($0)] } ?? []),
+                        dot: dot
+                    )
                 } else {
-                    try refuse(if: command.count > 1 || piped != nil, "can't give argument to non-function")
+                    try refuse(
+                        if: command.count > 1 || piped != nil,
+                        "can't give argument to non-function"
+                    )
                     piped = try evaluate(command[0], dot: dot)
                 }
             }
+
             let value = piped ?? dot
             for name in pipeline.variables {
-                if pipeline.isAssignment { try assign(value, to: name) } else { variables.append((name, value)) }
+                if pipeline.isAssignment {
+                    try assign(value, to: name)
+                } else {
+                    variables.append((name, value))
+                }
             }
+
             return value
         }
 
         private mutating func evaluate(_ operand: Operand, dot: Value) throws(FormatError) -> Value {
             try countStep()
             switch operand {
-            case .literal(let value): return value
-            case .dot: return dot
-            case .variable(let name): return variables[try position(ofVariable: name)].value
-            case .function(let name): return try call(name, [], dot: dot)
-            case .pipeline(let pipeline): return try evaluate(pipeline, dot: dot)
+            case .literal(let value):
+                return value
+            case .dot:
+                return dot
+            case .variable(let name):
+                return variables[try position(ofVariable: name)].value
+            case .function(let name):
+                return try call(name, [], dot: dot)
+            case .pipeline(let pipeline):
+                return try evaluate(pipeline, dot: dot)
             case .fields(let names, let base):
                 var value = try evaluate(base, dot: dot)
                 for name in names {
@@ -147,18 +205,28 @@ extension AddressTemplate {
             }
         }
 
-        private mutating func call(_ name: String, _ operands: [Operand], dot: Value) throws(FormatError) -> Value {
+        private mutating func call(
+            _ name: String,
+            _ operands: [Operand],
+            dot: Value
+        ) throws(FormatError) -> Value {
             try countStep()
             var arguments: [Value] = []
             for operand in operands {
                 let value = try evaluate(operand, dot: dot)
                 // `and` and `or` don't evaluate the arguments after the one that decides.
-                if name == "or" && value.isTrue || name == "and" && !value.isTrue { return value }
+                if name == "or" && value.isTrue || name == "and" && !value.isTrue {
+                    return value
+                }
                 arguments.append(value)
             }
+
             let isBuiltin = TemplateBuiltins.names.contains(name)
             let result = try isBuiltin ? TemplateBuiltins.call(name, arguments) : functions.call(name, with: arguments)
-            if case .string(let text) = result { try Self.checkSize(of: text) }
+            if case .string(let text) = result {
+                try Self.checkSize(of: text)
+            }
+
             return result
         }
     }
@@ -168,17 +236,24 @@ extension AddressTemplate.Value {
     /// Returns a field of the value, or the result of a method without arguments.
     fileprivate func field(_ name: String) throws(FormatError) -> Self {
         switch (self, name) {
-        case (.addresses(let addresses), "Len"): return .number(addresses.count)
-        case (.address(let address), "Name"): return .string(address.interface)
-        case (.address(let address), "SockAddr"): return .network(address.network)
-        case (.address, "String"), (.network, "String"), (.ip, "String"): return .string(text)
-        case (.network(let network), "NetIP"): return .ip(network.address)
-        case (.network(let network), "Maskbits"): return .number(network.prefixLength)
+        case (.addresses(let addresses), "Len"):
+            return .number(addresses.count)
+        case (.address(let address), "Name"):
+            return .string(address.interface)
+        case (.address(let address), "SockAddr"):
+            return .network(address.network)
+        case (.address, "String"), (.network, "String"), (.ip, "String"):
+            return .string(text)
+        case (.network(let network), "NetIP"):
+            return .ip(network.address)
+        case (.network(let network), "Maskbits"):
+            return .number(network.prefixLength)
         case (.network(let network), "Network"):
             return .network(IPNetwork(network.first, prefixLength: network.prefixLength))
         case (.network(let network), "Host"):
             return .network(IPNetwork(network.address, prefixLength: network.isV4 ? 32 : 128))
-        default: throw FormatError("can't evaluate field \(name) in type \(typeName)")
+        default:
+            throw FormatError("can't evaluate field \(name) in type \(typeName)")
         }
     }
 }

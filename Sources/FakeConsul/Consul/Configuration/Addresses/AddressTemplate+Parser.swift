@@ -13,9 +13,13 @@ extension AddressTemplate {
         private static let maxVariables = 1_000
 
         /// What ends a list of nodes.
-        private enum Terminator { case endOfFile, end, `else` }
+        private enum Terminator {
+            case endOfFile, end, `else`
+        }
 
-        init(_ text: String) { self.text = Array(text.utf8) }
+        init(_ text: String) {
+            self.text = Array(text.utf8)
+        }
 
         var line: Int { text[..<min(position, text.count)].count { $0 == UInt8(ascii: "\n") } + 1 }
 
@@ -34,8 +38,12 @@ extension AddressTemplate {
             while true {
                 nodes.append(.text(readText()))
                 guard position < text.count else { return (nodes, .endOfFile) }
+
                 position += 2
-                if starts(with: "-"), position + 1 < text.count, Self.isSpace(text[position + 1]) { position += 1 }
+                if starts(with: "-"), position + 1 < text.count, Self.isSpace(text[position + 1]) {
+                    position += 1
+                }
+
                 skipSpaces()
                 if starts(with: "/*") {
                     try skipComment()
@@ -53,20 +61,32 @@ extension AddressTemplate {
         /// Reads the text up to the next action. Trim markers on either side remove white space.
         private mutating func readText() -> String {
             let start = position
-            while position < text.count, !starts(with: "{{") { position += 1 }
+            while position < text.count, !starts(with: "{{") {
+                position += 1
+            }
+
             var plain = text[start..<position]
-            if trimsNext { plain = plain.drop(while: Self.isSpace) }
+            if trimsNext {
+                plain = plain.drop(while: Self.isSpace)
+            }
+
             trimsNext = false
             if starts(with: "{{-"), position + 3 < text.count, Self.isSpace(text[position + 3]) {
-                while let last = plain.last, Self.isSpace(last) { plain.removeLast() }
+                while let last = plain.last, Self.isSpace(last) {
+                    plain.removeLast()
+                }
             }
+
             return String(decoding: plain, as: UTF8.self)
         }
 
         // MARK: Actions
 
         private mutating func skipComment() throws(FormatError) {
-            while position < text.count, !starts(with: "*/") { position += 1 }
+            while position < text.count, !starts(with: "*/") {
+                position += 1
+            }
+
             try refuse(if: position == text.count, "unclosed comment")
             position += 2
             try refuse(if: !atEnd(), "comment ends before closing delimiter")
@@ -77,11 +97,13 @@ extension AddressTemplate {
             for keyword in [Keyword.if, .with, .range] where take(keyword: keyword.rawValue) {
                 return try readControl(keyword, depth: depth + 1)
             }
+
             for (word, node) in [("break", Node.break), ("continue", Node.continue)] where take(keyword: word) {
                 try closeAction()
                 try refuse(if: openRanges == 0, "{{\(word)}} outside {{range}}")
                 return node
             }
+
             let pipeline = try readPipeline(of: "command", depth: depth)
             try closeAction()
             return .action(pipeline)
@@ -93,9 +115,16 @@ extension AddressTemplate {
             defer { variables.removeSubrange(outerVariables...) }
             let pipeline = try readPipeline(of: keyword.rawValue, depth: depth)
             try closeAction()
-            if keyword == .range { openRanges += 1 }
+
+            if keyword == .range {
+                openRanges += 1
+            }
+
             let (body, terminator) = try readList(depth: depth)
-            if keyword == .range { openRanges -= 1 }
+            if keyword == .range {
+                openRanges -= 1
+            }
+
             try refuse(if: terminator == .endOfFile, "unexpected EOF")
             let otherwise = terminator == .else ? try readElse(of: keyword, depth: depth) : []
             return .control(keyword, pipeline, body: body, otherwise: otherwise)
@@ -107,6 +136,7 @@ extension AddressTemplate {
             if keyword != .range, take(keyword: keyword.rawValue) {
                 return [try readControl(keyword, depth: depth + 1)]
             }
+
             try closeAction()
             let (nodes, terminator) = try readList(depth: depth)
             try refuse(if: terminator == .endOfFile, "unexpected EOF")
@@ -129,7 +159,10 @@ extension AddressTemplate {
         // MARK: Pipelines
 
         /// - Parameter context: what the pipeline belongs to, for error messages.
-        private mutating func readPipeline(of context: String, depth: Int) throws(FormatError) -> Pipeline {
+        private mutating func readPipeline(
+            of context: String,
+            depth: Int
+        ) throws(FormatError) -> Pipeline {
             try refuse(if: depth >= Self.maxDepth, "max expression depth exceeded")
             var pipeline = try readDeclaration(of: context)
             while true {
@@ -138,6 +171,7 @@ extension AddressTemplate {
                     try refuse(if: position == text.count, "unclosed action")
                     command.append(try readOperand(depth: depth))
                 }
+
                 try refuse(if: command.isEmpty, "missing value for \(context)")
                 pipeline.commands.append(command)
                 guard starts(with: "|") else { return pipeline }
@@ -149,9 +183,11 @@ extension AddressTemplate {
         private mutating func readDeclaration(of context: String) throws(FormatError) -> Pipeline {
             skipSpaces()
             guard starts(with: "$") else { return Pipeline() }
+
             let start = position
             var names = [readVariableName()]
             skipSpaces()
+
             if starts(with: ",") {
                 try refuse(if: context != Keyword.range.rawValue, "too many declarations in \(context)")
                 position += 1
@@ -160,11 +196,13 @@ extension AddressTemplate {
                 names.append(readVariableName())
                 skipSpaces()
             }
+
             let isAssignment = starts(with: "=")
             guard isAssignment || starts(with: ":=") else {
                 position = start
                 return Pipeline()
             }
+
             position += isAssignment ? 1 : 2
             variables += names
             try refuse(if: variables.count > Self.maxVariables, "too many variables")
@@ -178,12 +216,14 @@ extension AddressTemplate {
                 position += 1
                 fields.append(readName())
             }
+
             return fields.isEmpty ? operand : .fields(fields, of: operand)
         }
 
         private mutating func readTerm(depth: Int) throws(FormatError) -> Operand {
             switch text[position] {
-            case UInt8(ascii: "\""): return .literal(.string(try readQuoted()))
+            case UInt8(ascii: "\""):
+                return .literal(.string(try readQuoted()))
             case UInt8(ascii: "`"):
                 let rest = text[(position + 1)...]
                 guard let end = rest.firstIndex(of: UInt8(ascii: "`")) else {
@@ -202,22 +242,30 @@ extension AddressTemplate {
                 try refuse(if: !variables.contains(name), "undefined variable \(GoQuote.quote(name))")
                 return .variable(name)
             case UInt8(ascii: "."):
-                if !isAtField { position += 1 }
+                if !isAtField {
+                    position += 1
+                }
                 return .dot
-            default: return try readWord()
+            default:
+                return try readWord()
             }
         }
 
         private mutating func readQuoted() throws(FormatError) -> String {
             let start = position
             position += 1
+
             while position < text.count, text[position] != UInt8(ascii: "\"") {
                 try refuse(if: text[position] == UInt8(ascii: "\n"), "unterminated quoted string")
                 position += text[position] == UInt8(ascii: "\\") ? 2 : 1
             }
+
             try refuse(if: position >= text.count, "unterminated quoted string")
             position += 1
-            guard let bytes = GoQuote.unquote(text[start..<position]) else { throw FormatError("invalid syntax") }
+            guard let bytes = GoQuote.unquote(text[start..<position]) else {
+                throw FormatError("invalid syntax")
+            }
+
             return String(decoding: bytes, as: UTF8.self)
         }
 
@@ -225,16 +273,26 @@ extension AddressTemplate {
         private mutating func readWord() throws(FormatError) -> Operand {
             let first = text[position]
             if first.isASCIIDigit || first == UInt8(ascii: "+") || first == UInt8(ascii: "-") {
-                let end = text[(position + 1)...].firstIndex { !Self.isLetter($0) && $0 != UInt8(ascii: ".") }
+                let end = text[(position + 1)...].firstIndex {
+                    !Self.isLetter($0) && $0 != UInt8(ascii: ".")
+                }
                 let word = String(decoding: text[position..<(end ?? text.count)], as: UTF8.self)
                 position = end ?? text.count
-                guard let number = Int(word) else { throw FormatError("bad number syntax: \(GoQuote.quote(word))") }
+                guard let number = Int(word) else {
+                    throw FormatError("bad number syntax: \(GoQuote.quote(word))")
+                }
+
                 return .literal(.number(number))
             }
+
             let word = readName()
             let character = String(decoding: [first], as: UTF8.self)
             try refuse(if: word.isEmpty, "unexpected \(GoQuote.quote(character)) in command")
-            if let flag = Bool(word) { return .literal(.bool(flag)) }
+
+            if let flag = Bool(word) {
+                return .literal(.bool(flag))
+            }
+
             let isKnown = AddressFunctions.names.contains(word) || TemplateBuiltins.names.contains(word)
             try refuse(if: !isKnown, "function \(GoQuote.quote(word)) not defined")
             return .function(word)
@@ -248,7 +306,9 @@ extension AddressTemplate {
 
         private mutating func readName() -> String {
             let start = position
-            while position < text.count, Self.isLetter(text[position]) { position += 1 }
+            while position < text.count, Self.isLetter(text[position]) {
+                position += 1
+            }
             return String(decoding: text[start..<position], as: UTF8.self)
         }
 
@@ -260,21 +320,31 @@ extension AddressTemplate {
         /// Skips the next word if it is this keyword, and returns whether it was.
         private mutating func take(keyword: String) -> Bool {
             let start = position
-            if readName() == keyword { return true }
+            if readName() == keyword {
+                return true
+            }
             position = start
             return false
         }
 
         private func starts(with word: StaticString) -> Bool {
             text[min(position, text.count)...].starts(
-                with: UnsafeBufferPointer(start: word.utf8Start, count: word.utf8CodeUnitCount))
+                with: UnsafeBufferPointer(start: word.utf8Start, count: word.utf8CodeUnitCount)
+            )
         }
 
         private mutating func skipSpaces() {
-            while position < text.count, Self.isSpace(text[position]) { position += 1 }
+            while position < text.count, Self.isSpace(text[position]) {
+                position += 1
+            }
         }
 
-        private static func isSpace(_ byte: UInt8) -> Bool { [0x20, 0x09, 0x0d, 0x0a].contains(byte) }
-        private static func isLetter(_ byte: UInt8) -> Bool { byte.isWordByte || byte >= 0x80 }
+        private static func isSpace(_ byte: UInt8) -> Bool {
+            [0x20, 0x09, 0x0d, 0x0a].contains(byte)
+        }
+
+        private static func isLetter(_ byte: UInt8) -> Bool {
+            byte.isWordByte || byte >= 0x80
+        }
     }
 }

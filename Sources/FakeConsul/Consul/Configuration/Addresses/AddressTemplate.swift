@@ -8,14 +8,20 @@
 enum AddressTemplate {
     static func expand(_ text: String, with interfaces: NetworkInterfaces) throws(FormatError) -> String {
         guard text.utf8.contains(UInt8(ascii: "{")) else { return text }
+
         var parser = Parser(text)
         let nodes: [Node]
-        do { nodes = try parser.parse() } catch {
+        do {
+            nodes = try parser.parse()
+        } catch {
             let place = "template: sockaddr.Parse:\(parser.line)"
             throw FormatError("unable to parse template \(quoted(text)): \(place): \(error.message)")
         }
+
         var evaluator = Evaluator(interfaces: interfaces)
-        do { return try evaluator.output(of: nodes) } catch {
+        do {
+            return try evaluator.output(of: nodes)
+        } catch {
             let place = "template: sockaddr.Parse:1: executing \"sockaddr.Parse\""
             throw FormatError("unable to execute sockaddr input \(quoted(text)): \(place): \(error.message)")
         }
@@ -30,7 +36,9 @@ enum AddressTemplate {
         case `continue`
     }
 
-    enum Keyword: String { case `if`, with, range }
+    enum Keyword: String {
+        case `if`, with, range
+    }
 
     struct Pipeline {
         /// The variables that get the result, with their `$`.
@@ -76,13 +84,20 @@ enum AddressTemplate {
         /// The printed form. For an interface, Go prints more details than its name. Neither is a valid address.
         var text: String {
             switch self {
-            case .string(let text): text
-            case .number(let number): String(number)
-            case .bool(let flag): String(flag)
-            case .addresses(let addresses): "[" + addresses.map { Value.address($0).text }.joined(separator: " ") + "]"
-            case .address(let address): "\(address.network.text) {\(address.interface)}"
-            case .network(let network): network.text
-            case .ip(let address): address.description
+            case .string(let text):
+                text
+            case .number(let number):
+                String(number)
+            case .bool(let flag):
+                String(flag)
+            case .addresses(let addresses):
+                "[" + addresses.map { Value.address($0).text }.joined(separator: " ") + "]"
+            case .address(let address):
+                "\(address.network.text) {\(address.interface)}"
+            case .network(let network):
+                network.text
+            case .ip(let address):
+                address.description
             }
         }
 
@@ -103,10 +118,13 @@ enum AddressTemplate {
     /// Quotes a text in ASCII, like Go's `%+q`.
     static func quoted(_ text: String) -> String {
         let escaped = text.unicodeScalars.map { scalar in
-            if scalar.isASCII { return GoQuote.escaped(scalar, quote: "\"") }
+            if scalar.isASCII {
+                return GoQuote.escaped(scalar, quote: "\"")
+            }
             let isShort = scalar.value < 0x10000
             return (isShort ? "\\u" : "\\U") + hexadecimal(scalar.value, digits: isShort ? 4 : 8)
         }
+
         return "\"\(escaped.joined())\""
     }
 }

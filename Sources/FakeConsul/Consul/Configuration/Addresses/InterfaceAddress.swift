@@ -35,7 +35,9 @@ struct NetworkInterfaces: Sendable {
     }
 
     /// The public IPv6 addresses (ipaddr.GetPublicIPv6).
-    var publicV6: [IPAddress] { addresses.map(\.address).filter { $0.v4 == nil && !KnownNetworks.isPrivate($0) } }
+    var publicV6: [IPAddress] {
+        addresses.map(\.address).filter { $0.v4 == nil && !KnownNetworks.isPrivate($0) }
+    }
 }
 
 extension IPNetwork {
@@ -48,24 +50,42 @@ extension IPNetwork {
 extension InterfaceAddress {
     func attribute(_ name: String) throws(FormatError) -> String {
         switch name.lowercased() {
-        case "name": return interface
-        case "flags": return flagNames
-        case "string": return network.text
-        case "type": return isV4 ? "IPv4" : "IPv6"
-        case "port": return "0"
-        case "host", "address": return address.description
-        case "mask_bits": return String(network.prefixLength)
-        case "netmask": return network.mask.description
-        case "network": return network.first.description
-        case "octets": return address.bytes.map { String($0) }.joined(separator: " ")
-        case "hex": return Hex.encode(address.bytes)
-        case "binary": return address.bytes.map { String(String(Int($0) + 256, radix: 2).dropFirst()) }.joined()
-        case "first_usable": return usable.first.description
-        case "last_usable": return usable.last.description
-        case "broadcast" where isV4: return network.last.description
-        case "uint32" where isV4: return String(address.v4 ?? 0)
-        case "size" where isV4: return String(1 << (32 - network.prefixLength))
-        default: throw FormatError("unsupported attribute name \(GoQuote.quote(name))")
+        case "name":
+            return interface
+        case "flags":
+            return flagNames
+        case "string":
+            return network.text
+        case "type":
+            return isV4 ? "IPv4" : "IPv6"
+        case "port":
+            return "0"
+        case "host", "address":
+            return address.description
+        case "mask_bits":
+            return String(network.prefixLength)
+        case "netmask":
+            return network.mask.description
+        case "network":
+            return network.first.description
+        case "octets":
+            return address.bytes.map { String($0) }.joined(separator: " ")
+        case "hex":
+            return Hex.encode(address.bytes)
+        case "binary":
+            return address.bytes.map { String(String(Int($0) + 256, radix: 2).dropFirst()) }.joined()
+        case "first_usable":
+            return usable.first.description
+        case "last_usable":
+            return usable.last.description
+        case "broadcast" where isV4:
+            return network.last.description
+        case "uint32" where isV4:
+            return String(address.v4 ?? 0)
+        case "size" where isV4:
+            return String(1 << (32 - network.prefixLength))
+        default:
+            throw FormatError("unsupported attribute name \(GoQuote.quote(name))")
         }
     }
 
@@ -78,9 +98,13 @@ extension InterfaceAddress {
 
     private var flagNames: String {
         let names: [(Flags, String)] = [
-            (.up, "up"), (.broadcast, "broadcast"), (.loopback, "loopback"), (.pointToPoint, "pointtopoint"),
+            (.up, "up"),
+            (.broadcast, "broadcast"),
+            (.loopback, "loopback"),
+            (.pointToPoint, "pointtopoint"),
             (.multicast, "multicast"),
         ]
+
         let set = names.filter { flags.contains($0.0) }.map(\.1)
         return set.isEmpty ? "0" : set.joined(separator: "|")
     }
@@ -89,26 +113,45 @@ extension InterfaceAddress {
     func calculated(_ operation: String, _ value: String) throws(FormatError) -> InterfaceAddress {
         let quoted = GoQuote.quote(operation)
         guard let bits = address.v4 else { throw FormatError("unsupported type for operation \(quoted)") }
+
         let unreadable = "unable to convert \(GoQuote.quote(value)) to int for operation \(quoted)"
         let kind = operation.lowercased()
         switch kind {
         case "address", "network":
             try refuse(
-                if: !value.hasPrefix("+") && !value.hasPrefix("-"), "sign (+/-) is required for operation \(quoted)")
-            guard let number = Int64(value), number.magnitude < 1 << 32 else { throw FormatError(unreadable) }
-            if kind == "address" {
-                return moved(to: bits &+ UInt32(truncatingIfNeeded: number), prefixLength: network.prefixLength)
+                if: !value.hasPrefix("+") && !value.hasPrefix("-"),
+                "sign (+/-) is required for operation \(quoted)"
+            )
+
+            guard let number = Int64(value),
+                number.magnitude < 1 << 32
+            else {
+                throw FormatError(unreadable)
             }
+
+            if kind == "address" {
+                return moved(
+                    to: bits &+ UInt32(truncatingIfNeeded: number),
+                    prefixLength: network.prefixLength
+                )
+            }
+
             let mask = network.mask.v4 ?? 0
             let wrapped = number >= 0 ? number : 1 + number + Int64(~mask)
             return moved(
-                to: (bits & mask) &+ (UInt32(truncatingIfNeeded: wrapped) & ~mask), prefixLength: network.prefixLength)
+                to: (bits & mask) &+ (UInt32(truncatingIfNeeded: wrapped) & ~mask),
+                prefixLength: network.prefixLength
+            )
         case "mask":
             guard let size = UInt32(value) else { throw FormatError(unreadable) }
-            try refuse(if: size > 32, "parameter for operation \(quoted) on ipv4 addresses must be between 0 and 32")
+            try refuse(
+                if: size > 32,
+                "parameter for operation \(quoted) on ipv4 addresses must be between 0 and 32"
+            )
             let masked = IPNetwork(address, prefixLength: Int(size)).first.v4 ?? 0
             return moved(to: masked, prefixLength: min(Int(size), network.prefixLength))
-        default: throw FormatError("unsupported math operation: \(quoted)")
+        default:
+            throw FormatError("unsupported math operation: \(quoted)")
         }
     }
 
@@ -130,7 +173,9 @@ enum KnownNetworks {
     }
 
     /// Returns the blocks that an RFC reserves, or nil if go-sockaddr does not know the RFC.
-    static func rfc(_ number: UInt64) -> [IPNetwork]? { rfcs["\(number)"].map(networks) }
+    static func rfc(_ number: UInt64) -> [IPNetwork]? {
+        rfcs["\(number)"].map(networks)
+    }
 
     static func isNotForwardable(_ network: IPNetwork) -> Bool {
         networks(
@@ -146,5 +191,6 @@ enum KnownNetworks {
     }
 
     private static let rfcs = Dictionary(
-        uniqueKeysWithValues: BuiltInFile.lines(of: "rfc-networks.txt").map { ($0, $1) })
+        uniqueKeysWithValues: BuiltInFile.lines(of: "rfc-networks.txt").map { ($0, $1) }
+    )
 }

@@ -12,38 +12,59 @@ enum TemplateBuiltins {
     static func call(_ name: String, _ arguments: [Value]) throws(FormatError) -> Value {
         let count = arguments.count
         switch name {
-        case "not", "len": try refuse(if: count != 1, "wrong number of args for \(name): want 1 got \(count)")
+        case "not", "len":
+            try refuse(if: count != 1, "wrong number of args for \(name): want 1 got \(count)")
         case "ne", "lt", "le", "gt", "ge":
             try refuse(if: count != 2, "wrong number of args for \(name): want 2 got \(count)")
-        case "print", "println": break
-        default: try refuse(if: count == 0, "wrong number of args for \(name): want at least 1 got 0")
+        case "print", "println":
+            break
+        default:
+            try refuse(if: count == 0, "wrong number of args for \(name): want at least 1 got 0")
         }
-        do throws(FormatError) { return try result(of: name, arguments) } catch {
+
+        do throws(FormatError) {
+            return try result(of: name, arguments)
+        } catch {
             throw FormatError("error calling \(name): \(error.message)")
         }
     }
 
     private static func result(of name: String, _ arguments: [Value]) throws(FormatError) -> Value {
         switch name {
-        case "and", "or": return arguments[arguments.count - 1]
-        case "not": return .bool(!arguments[0].isTrue)
+        case "and", "or":
+            return arguments[arguments.count - 1]
+        case "not":
+            return .bool(!arguments[0].isTrue)
         case "eq":
             try refuse(if: arguments.count == 1, "missing argument for comparison")
-            for other in arguments.dropFirst() where try areEqual(arguments[0], other) { return .bool(true) }
+            for other in arguments.dropFirst() where try areEqual(arguments[0], other) {
+                return .bool(true)
+            }
             return .bool(false)
-        case "ne": return .bool(try !areEqual(arguments[0], arguments[1]))
-        case "lt": return .bool(try isLess(arguments[0], arguments[1]))
-        case "le": return .bool(try !isLess(arguments[1], arguments[0]))
-        case "gt": return .bool(try isLess(arguments[1], arguments[0]))
-        case "ge": return .bool(try !isLess(arguments[0], arguments[1]))
-        case "len": return .number(try length(of: arguments[0]))
+        case "ne":
+            return .bool(try !areEqual(arguments[0], arguments[1]))
+        case "lt":
+            return .bool(try isLess(arguments[0], arguments[1]))
+        case "le":
+            return .bool(try !isLess(arguments[1], arguments[0]))
+        case "gt":
+            return .bool(try isLess(arguments[1], arguments[0]))
+        case "ge":
+            return .bool(try !isLess(arguments[0], arguments[1]))
+        case "len":
+            return .number(try length(of: arguments[0]))
         case "index":
             var value = arguments[0]
-            for index in arguments.dropFirst() { value = try element(of: value, at: index) }
+            for index in arguments.dropFirst() {
+                value = try element(of: value, at: index)
+            }
             return value
-        case "slice": return try slice(arguments[0], Array(arguments.dropFirst()))
-        case "printf": return .string(try formatted(arguments))
-        default: return .string(try printed(arguments, asLine: name == "println"))
+        case "slice":
+            return try slice(arguments[0], Array(arguments.dropFirst()))
+        case "printf":
+            return .string(try formatted(arguments))
+        default:
+            return .string(try printed(arguments, asLine: name == "println"))
         }
     }
 
@@ -68,7 +89,9 @@ enum TemplateBuiltins {
     }
 
     private static func incomparable(_ left: Value, _ right: Value) -> FormatError {
-        if left.typeName == right.typeName { return FormatError("invalid type for comparison") }
+        if left.typeName == right.typeName {
+            return FormatError("invalid type for comparison")
+        }
         return FormatError("incompatible types for comparison: \(left.typeName) and \(right.typeName)")
     }
 
@@ -92,11 +115,13 @@ enum TemplateBuiltins {
 
     private static func element(of value: Value, at index: Value) throws(FormatError) -> Value {
         switch value {
-        case .addresses(let addresses): return .address(addresses[try position(index, upTo: addresses.count - 1)])
+        case .addresses(let addresses):
+            return .address(addresses[try position(index, upTo: addresses.count - 1)])
         case .string(let text):
             let bytes = Array(text.utf8)
             return .number(Int(bytes[try position(index, upTo: bytes.count - 1)]))
-        default: throw FormatError("can't index item of type \(value.typeName)")
+        default:
+            throw FormatError("can't index item of type \(value.typeName)")
         }
     }
 
@@ -105,10 +130,15 @@ enum TemplateBuiltins {
         guard let count = try? length(of: value) else {
             throw FormatError("can't slice item of type \(value.typeName)")
         }
+
         let start = indexes.isEmpty ? 0 : try position(indexes[0], upTo: count)
         let end = indexes.count < 2 ? count : try position(indexes[1], upTo: count)
         try refuse(if: start > end, "invalid slice index: \(start) > \(end)")
-        if case .addresses(let addresses) = value { return .addresses(Array(addresses[start..<end])) }
+
+        if case .addresses(let addresses) = value {
+            return .addresses(Array(addresses[start..<end]))
+        }
+
         return .string(String(decoding: Array(value.text.utf8)[start..<end], as: UTF8.self))
     }
 
@@ -118,14 +148,23 @@ enum TemplateBuiltins {
     private static func printed(_ arguments: [Value], asLine: Bool) throws(FormatError) -> String {
         var text = ""
         for (index, argument) in arguments.enumerated() {
-            if index > 0, asLine || !isString(argument) && !isString(arguments[index - 1]) { text += " " }
+            if index > 0, asLine || !isString(argument) && !isString(arguments[index - 1]) {
+                text += " "
+            }
             text += argument.text
             try AddressTemplate.Evaluator.checkSize(of: text)
         }
+
         return asLine ? text + "\n" : text
     }
 
-    private static func isString(_ value: Value) -> Bool { if case .string = value { true } else { false } }
+    private static func isString(_ value: Value) -> Bool {
+        if case .string = value {
+            true
+        } else {
+            false
+        }
+    }
 
     /// Supports `%v`, `%s`, `%d` and `%%`, without flags or widths. Where Go would print an error in the place of a
     /// value, this throws.
@@ -133,6 +172,7 @@ enum TemplateBuiltins {
         guard case .string(let format) = arguments[0] else {
             throw FormatError("wrong type for value; expected string")
         }
+
         var values = arguments.dropFirst()
         var scalars = format.unicodeScalars.makeIterator()
         var text = ""
@@ -142,12 +182,15 @@ enum TemplateBuiltins {
                 text.unicodeScalars.append(scalar)
                 continue
             }
+
             guard let verb, let value = values.popFirst(), fits(value, verb: verb) else {
                 throw FormatError("the format must have a matching %v, %s or %d for each value")
             }
+
             text += value.text
             try AddressTemplate.Evaluator.checkSize(of: text)
         }
+
         try refuse(if: !values.isEmpty, "the format must have a matching %v, %s or %d for each value")
         return text
     }

@@ -18,12 +18,19 @@ package struct ClientConfigEntry {
         let text = GoText.string(bytes)
         let isHCL = ConfigurationFormat(guessing: text) == .hcl
         let document = try attempt(
-            isHCL ? HCL.decode(text) : JSONValue(parsing: bytes), failure: "Failed to decode config entry input")
+            isHCL ? HCL.decode(text) : JSONValue(parsing: bytes),
+            failure: "Failed to decode config entry input"
+        )
+
         var unused: [String] = []
         // HCL turns every block into a list with one element.
         let options = LooseObjectReader.Options(readsIntegers: isHCL, release: release)
         try self.init(FreeForm.unwrappingSingletons(.array([document])), options, &unused)
-        let refusals = unused.filter { $0.lowercased() != "kind" }.map { "invalid config key \(GoQuote.quote($0))" }
+        let refusals =
+            unused
+            .filter { $0.lowercased() != "kind" }
+            .map { "invalid config key \(GoQuote.quote($0))" }
+
         try refuse(if: !refusals.isEmpty, GoMultiError.text(refusals))
     }
 
@@ -33,22 +40,36 @@ package struct ClientConfigEntry {
         try self.init(answer, LooseObjectReader.Options(release: release), &unused)
     }
 
-    private init(_ document: JSONValue, _ options: LooseObjectReader.Options, _ unused: inout [String])
-        throws(FormatError)
-    {
+    private init(
+        _ document: JSONValue,
+        _ options: LooseObjectReader.Options,
+        _ unused: inout [String]
+    ) throws(FormatError) {
         let kind = try ConfigEntry.kindName(of: document, options)
         let hasSchema = ConfigKind(rawValue: kind) != nil || kind == "rate-limit"
-        try refuse(if: !hasSchema || !Self.kinds(options.release).contains(kind), "invalid config entry kind: \(kind)")
+        try refuse(
+            if: !hasSchema || !Self.kinds(options.release).contains(kind),
+            "invalid config entry kind: \(kind)"
+        )
+
         let schema = ConfigSchema[kind].ofClient
-        let read = try LooseObjectReader.read(document, options: options, LooseObjectReader.fields(of: schema))
+        let read = try LooseObjectReader.read(
+            document,
+            options: options,
+            LooseObjectReader.fields(of: schema)
+        )
+
         unused = read.unused
         self.kind = kind
         name = kind == "mesh" ? kind : kind == "proxy-defaults" ? "global" : read.value.text("Name")
         var writer = JSONWriter(options.release)
         writer.object { json in
-            if schema.position(of: "Kind") == nil { json.member("Kind", kind) }
+            if schema.position(of: "Kind") == nil {
+                json.member("Kind", kind)
+            }
             read.value.writeMembers(to: &json)
         }
+
         json = JSONValue.reading(writer.bytes) ?? .null
     }
 }
@@ -62,30 +83,46 @@ extension ConfigSchema {
         if position(of: "EnterpriseMeta") != nil {
             rest += ["Namespace", "Partition"].map { ConfigField(name: $0, type: .string("string"), rule: .omitEmpty) }
         }
+
         var ordered: [ConfigField] = []
         for word in Self.clientFields[name]?.split(separator: " ") ?? [] {
             let parts = word.split(separator: "/").map(String.init)
             let isMarked = parts[0].hasSuffix("?") || parts[0].hasSuffix("!")
             let name = isMarked ? String(parts[0].dropLast()) : parts[0]
             guard let position = rest.firstIndex(where: { $0.name == name }) else { continue }
+
             let field = rest.remove(at: position)
             let rule = isMarked ? (parts[0].hasSuffix("?") ? .omitEmpty : .always) : field.rule
             ordered.append(
                 ConfigField(
-                    name: name, type: field.type, rule: rule, aliases: field.aliases + parts.dropFirst(),
-                    since: field.since))
+                    name: name,
+                    type: field.type,
+                    rule: rule,
+                    aliases: field.aliases + parts.dropFirst(),
+                    since: field.since
+                )
+            )
         }
+
         return ConfigSchema(
             name,
             (ordered + rest).map {
-                ConfigField(name: $0.name, type: $0.type.ofClient, rule: $0.rule, aliases: $0.aliases, since: $0.since)
-            })
+                ConfigField(
+                    name: $0.name,
+                    type: $0.type.ofClient,
+                    rule: $0.rule,
+                    aliases: $0.aliases,
+                    since: $0.since
+                )
+            }
+        )
     }
 
     /// The first fields of the client's structs, if they differ from the server's. The other fields follow in the
     /// server's order. `?` omits an empty field, and `!` always writes it. An alias may follow after a slash.
     private static let clientFields = Dictionary(
-        uniqueKeysWithValues: BuiltInFile.lines(of: "client-fields.txt").map { ($0, $1) })
+        uniqueKeysWithValues: BuiltInFile.lines(of: "client-fields.txt").map { ($0, $1) }
+    )
 }
 
 extension ConfigType {

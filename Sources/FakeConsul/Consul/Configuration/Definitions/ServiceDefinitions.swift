@@ -4,20 +4,40 @@ extension Stanza {
     static let service: Stanza = Stanza {
         [
             .fields(
-                of: NodeService.self, except: "service", "locality", "proxy", "connect", "peer_name", "create_index",
-                "modify_index"), .record("locality", Stanza { [.strings("region", "zone")] }).since(.serviceLocality),
-            .strings("name", "token"), .record("check", .check), .records("checks", .check), .record("proxy", .proxy),
+                of: NodeService.self,
+                except: "service",
+                "locality",
+                "proxy",
+                "connect",
+                "peer_name",
+                "create_index",
+                "modify_index"
+            ),
+            .record("locality", Stanza { [.strings("region", "zone")] }).since(.serviceLocality),
+            .strings("name", "token"),
+            .record("check", .check),
+            .records("checks", .check),
+            .record("proxy", .proxy),
             .record("connect", .serviceConnect),
         ]
     }
 
-    static let serviceConnect: Stanza = Stanza { [.bools("native"), .record("sidecar_service", .service)] }
+    static let serviceConnect: Stanza = Stanza {
+        [.bools("native"), .record("sidecar_service", .service)]
+    }
 
     static let proxy = Stanza {
         [
             .fields(
-                of: ConnectProxyConfig.self, except: "envoy_extensions", "upstreams", "expose", "access_logs",
-                "local_service_ports"), .records("upstreams", .upstream), .record("expose", .expose),
+                of: ConnectProxyConfig.self,
+                except: "envoy_extensions",
+                "upstreams",
+                "expose",
+                "access_logs",
+                "local_service_ports"
+            ),
+            .records("upstreams", .upstream),
+            .record("expose", .expose),
         ]
     }
 
@@ -25,29 +45,63 @@ extension Stanza {
 
     static let expose = Stanza {
         [
-            .bools("checks"), .ints("port"),
-            .records("paths", Stanza { [.ints("listener_port", "local_path_port"), .strings("path", "protocol")] }),
+            .bools("checks"),
+            .ints("port"),
+            .records(
+                "paths",
+                Stanza { [.ints("listener_port", "local_path_port"), .strings("path", "protocol")] }
+            ),
         ]
     }
 
     static let check = Stanza {
         [
             .strings(
-                "id", "name", "notes", "token", "status", "http", "method", "body", "tcp", "udp", "interval", "shell",
-                "grpc"), .one("service_id", .string, aliases: "serviceid"),
-            .one("args", .strings, aliases: "scriptargs"), .one("header", .stringsMap),
+                "id",
+                "name",
+                "notes",
+                "token",
+                "status",
+                "http",
+                "method",
+                "body",
+                "tcp",
+                "udp",
+                "interval",
+                "shell",
+                "grpc"
+            ),
+            .one("service_id", .string, aliases: "serviceid"),
+            .one("args", .strings, aliases: "scriptargs"),
+            .one("header", .stringsMap),
             .one("docker_container_id", .string, aliases: "dockercontainerid"),
             .one("tls_skip_verify", .bool, aliases: "tlsskipverify"),
-            .strings("tls_server_name", "alias_node", "alias_service", "timeout", "ttl", "h2ping", "os_service"),
+            .strings(
+                "tls_server_name",
+                "alias_node",
+                "alias_service",
+                "timeout",
+                "ttl",
+                "h2ping",
+                "os_service"
+            ),
             .bools("disable_redirects", "tcp_use_tls", "grpc_use_tls", "h2ping_use_tls"),
-            .ints("output_max_size", "success_before_passing", "failures_before_warning", "failures_before_critical"),
+            .ints(
+                "output_max_size",
+                "success_before_passing",
+                "failures_before_warning",
+                "failures_before_critical"
+            ),
             .one("deregister_critical_service_after", .string, aliases: "deregistercriticalserviceafter"),
         ]
     }
 }
 
 extension [ConfigurationField] {
-    fileprivate static func fields<Value: GoStruct>(of type: Value.Type, except skipped: String...) -> Self {
+    fileprivate static func fields<Value: GoStruct>(
+        of type: Value.Type,
+        except skipped: String...
+    ) -> Self {
         guard case .record(let record) = type.goType else { return [] }
         return fields(of: record).filter { !skipped.contains($0.name) }
     }
@@ -93,13 +147,21 @@ extension CheckDefinition {
 }
 
 extension JSONValue {
-    fileprivate func definition<Value>(_ shape: JSONStruct, _ fields: (inout JSONObjectReader) -> Value)
-        throws(JSONError) -> Value
-    {
+    fileprivate func definition<Value>(
+        _ shape: JSONStruct,
+        _ fields: (inout JSONObjectReader) -> Value
+    ) throws(JSONError) -> Value {
         let document = withGoNames(isCheckOfService: false)
-        return try JSONObjectReader.read(document, shape, refusesUnknown: false, release: .newest) { object in
+        return try JSONObjectReader.read(
+            document,
+            shape,
+            refusesUnknown: false,
+            release: .newest
+        ) { object in
             let value = fields(&object)
-            for member in object.members { object.ignore(member.name) }
+            for member in object.members {
+                object.ignore(member.name)
+            }
             return value
         }
     }
@@ -107,7 +169,8 @@ extension JSONValue {
     /// Renames keys to the fields of Go's structs, apart from their case. Those in free-form parts stay as they are.
     private func withGoNames(isCheckOfService: Bool) -> JSONValue {
         switch self {
-        case .array(let elements): return .array(elements.map { $0.withGoNames(isCheckOfService: isCheckOfService) })
+        case .array(let elements):
+            return .array(elements.map { $0.withGoNames(isCheckOfService: isCheckOfService) })
         case .object(let members):
             return .object(
                 members.map { member in
@@ -116,10 +179,13 @@ extension JSONValue {
                     let isID = isCheckOfService && member.name == "id"
                     let name = isID ? "CheckID" : String(member.name.filter { $0 != "_" })
                     return (
-                        name: name, value: isFree ? member.value : member.value.withGoNames(isCheckOfService: isCheck)
+                        name: name,
+                        value: isFree ? member.value : member.value.withGoNames(isCheckOfService: isCheck)
                     )
-                })
-        default: return self
+                }
+            )
+        default:
+            return self
         }
     }
 }
@@ -140,22 +206,27 @@ struct DefinitionReader {
             checkRefusal =
                 "service \(GoQuote.quote(name)): check \(GoQuote.quote(check.string("name") ?? "")): \(refusal)"
         }
+
         let serviceRefusals = (try? ServiceDefinition(configured: tree.json))?.nodeService.refusals(release) ?? []
         if let checkRefusal {
             refusals.append(checkRefusal)
         } else if !serviceRefusals.isEmpty {
             refusals.append("service \(GoQuote.quote(name)): \(GoMultiError.text(serviceRefusals))")
         }
+
         for port in tree.records("ports").compactMap({ $0.string("name") })
         where !port.utf8.allSatisfy(AgentConfiguration.isHostNameByte) {
             report.warn(
                 "Service \(GoQuote.quote(name)) port name \(GoQuote.quote(port)) will not be discoverable via DNS due to "
-                    + "invalid characters. Valid characters include all alpha-numerics and dashes.")
+                    + "invalid characters. Valid characters include all alpha-numerics and dashes."
+            )
         }
+
         examine(tree, name)
         if let connect = tree.record("connect"), let sidecar = connect.record("sidecar_service") {
             examineSidecar(sidecar)
         }
+
         return tree.json
     }
 
@@ -177,14 +248,21 @@ struct DefinitionReader {
         if tree.has("port") || tree.has("address"), let path = tree.string("socket_path") {
             report.fail("service \(name) cannot have both socket path \(path) and address/port")
         }
-        if let proxy = tree.record("proxy") { examineProxy(proxy) }
+        if let proxy = tree.record("proxy") {
+            examineProxy(proxy)
+        }
     }
 
     private func weightsRefusal(_ weights: ConfigurationTree) -> String? {
         let passing = weights.int("passing") ?? 1
         let warning = weights.int("warning") ?? 1
-        if passing < 1 { return "Passing must be greater than 0" }
-        if warning < 0 { return "Warning must be greater or equal than 0" }
+        if passing < 1 {
+            return "Passing must be greater than 0"
+        }
+        if warning < 0 {
+            return "Warning must be greater or equal than 0"
+        }
+
         return max(passing, warning) > 65535 ? "DNS Weight must be between 0 and 65535" : nil
     }
 
@@ -195,6 +273,7 @@ struct DefinitionReader {
             }
             examineGatewayMode(upstream)
         }
+
         examineGatewayMode(proxy)
         if let mode = proxy.string("mode"), !["", "direct", "transparent"].contains(mode) {
             report.fail("Invalid Proxy Mode: \(GoQuote.quote(mode))")
@@ -202,14 +281,19 @@ struct DefinitionReader {
     }
 
     private func examineGatewayMode(_ tree: ConfigurationTree) {
-        guard let mode = tree.table("mesh_gateway").string("mode"), !["", "none", "local", "remote"].contains(mode)
-        else { return }
+        guard let mode = tree.table("mesh_gateway").string("mode"),
+            !["", "none", "local", "remote"].contains(mode)
+        else {
+            return
+        }
         report.fail("Invalid Mesh Gateway Mode: \(GoQuote.quote(mode))")
     }
 
     private func examineSidecar(_ sidecar: ConfigurationTree) {
         examine(sidecar, sidecar.string("name") ?? "")
-        if !(sidecar.string("id") ?? "").isEmpty { report.fail("sidecar_service can't specify an ID") }
+        if !(sidecar.string("id") ?? "").isEmpty {
+            report.fail("sidecar_service can't specify an ID")
+        }
         if sidecar.table("connect").has("sidecar_service") {
             report.fail("sidecar_service can't have a nested sidecar_service")
         }
@@ -218,12 +302,20 @@ struct DefinitionReader {
 
 extension CheckType: ConfigurationPart {
     static let keys: [ConfigurationKey<Self>] = [
-        .duration("interval", \.probe.interval), .duration("timeout", \.probe.timeout), .duration("ttl", \.probe.ttl),
+        .duration("interval", \.probe.interval),
+        .duration("timeout", \.probe.timeout),
+        .duration("ttl", \.probe.ttl),
         .duration("deregister_critical_service_after", \.probe.deregisterCriticalServiceAfter),
-        .strings("args", \.probe.scriptArguments), .string("http", \.probe.http), .string("tcp", \.probe.tcp),
-        .string("udp", \.probe.udp), .string("grpc", \.probe.grpc), .string("h2ping", \.probe.h2Ping),
-        .string("os_service", \.probe.osService), .string("alias_node", \.probe.aliasNode),
-        .string("alias_service", \.probe.aliasService), .int("output_max_size", \.outputMaxSize),
+        .strings("args", \.probe.scriptArguments),
+        .string("http", \.probe.http),
+        .string("tcp", \.probe.tcp),
+        .string("udp", \.probe.udp),
+        .string("grpc", \.probe.grpc),
+        .string("h2ping", \.probe.h2Ping),
+        .string("os_service", \.probe.osService),
+        .string("alias_node", \.probe.aliasNode),
+        .string("alias_service", \.probe.aliasService),
+        .int("output_max_size", \.outputMaxSize),
         .int("failures_before_critical", \.failuresBeforeCritical),
     ]
 

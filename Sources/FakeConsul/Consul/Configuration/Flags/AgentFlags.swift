@@ -20,14 +20,18 @@ package struct AgentFlags: Sendable {
     static func development(simulation: [String: ConfigurationTree.Value] = [:]) -> AgentFlags {
         var flags = AgentFlags()
         flags.isDevMode = true
-        for (key, value) in simulation { flags.values.set(["simulation", key], to: value) }
+        for (key, value) in simulation {
+            flags.values.set(["simulation", key], to: value)
+        }
         return flags
     }
 
     package init(parsing arguments: [String]) throws(FlagSet.Refusal) {
         var rest: [String] = []
         try self.init(parsing: arguments, rest: &rest)
-        if !rest.isEmpty { throw .extra(rest) }
+        if !rest.isEmpty {
+            throw .extra(rest)
+        }
     }
 
     package init(parsing arguments: [String], rest: inout [String]) throws(FlagSet.Refusal) {
@@ -36,7 +40,10 @@ package struct AgentFlags: Sendable {
             guard let entry = table.first(where: { $0.flag.name == name }) else { return }
             try set(entry, value)
         }
-        for (old, new) in [("-join", "retry_join"), ("-join-wan", "retry_join_wan")] { applyDeprecated(old, new) }
+
+        for (old, new) in [("-join", "retry_join"), ("-join-wan", "retry_join_wan")] {
+            applyDeprecated(old, new)
+        }
     }
 
     /// `-config-format` is checked with the files, as Consul does.
@@ -49,22 +56,34 @@ package struct AgentFlags: Sendable {
     private mutating func set(_ entry: Entry, _ value: String) throws(FormatError) {
         let key = entry.setting[0]
         switch entry.target {
-        case .dev: isDevMode = try GoNumber.bool(value)
-        case .path: configurationPaths.append(value)
-        case .fragment: fragments.append(value)
+        case .dev:
+            isDevMode = try GoNumber.bool(value)
+        case .path:
+            configurationPaths.append(value)
+        case .fragment:
+            fragments.append(value)
         case .format:
             formatName = value
             format = ConfigurationFormat(rawValue: value)
-        case .bool: values.set(entry.setting, to: .bool(try GoNumber.bool(value)))
-        case .int: values.set(entry.setting, to: .int(try GoNumber.atoi(value)))
-        case .uint: values.set(entry.setting, to: .int(try Self.uint(value)))
-        case .string: values.set(entry.setting, to: .string(value))
-        case .list: lists[key] = .strings((lists.strings(key) ?? []) + [value])
+        case .bool:
+            values.set(entry.setting, to: .bool(try GoNumber.bool(value)))
+        case .int:
+            values.set(entry.setting, to: .int(try GoNumber.atoi(value)))
+        case .uint:
+            values.set(entry.setting, to: .int(try Self.uint(value)))
+        case .string:
+            values.set(entry.setting, to: .string(value))
+        case .list:
+            lists[key] = .strings((lists.strings(key) ?? []) + [value])
         case .lateList:
             let earlier = values.table(key).strings(entry.setting[1]) ?? []
             values.set(entry.setting, to: .strings(earlier + [value]))
         case .map:
-            let parts = value.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
+            let parts = value.split(
+                separator: ":",
+                maxSplits: 1,
+                omittingEmptySubsequences: false
+            ).map(String.init)
             var map = values.stringMap(key) ?? [:]
             map[parts[0]] = parts.count > 1 ? parts[1] : ""
             values[key] = .stringMap(map)
@@ -81,7 +100,9 @@ package struct AgentFlags: Sendable {
 
     private static func uint(_ text: String) throws(FormatError) -> Int {
         let isNumber = !text.isEmpty && text.utf8.allSatisfy { (0x30...0x39).contains($0) }
-        if isNumber, let number = Int(text) { return number }
+        if isNumber, let number = Int(text) {
+            return number
+        }
         throw isNumber ? .range("ParseUint", text) : .syntax("ParseUint", text)
     }
 }
@@ -107,7 +128,10 @@ extension AgentFlags {
         /// - Parameter words: the target, and the setting's path unless the flag is named after it.
         fileprivate init(_ name: String, _ words: String) {
             let words = words.split(separator: " ").map(String.init)
-            guard let target = Target(rawValue: words[0]) else { preconditionFailure("no target \(words[0])") }
+            guard let target = Target(rawValue: words[0]) else {
+                preconditionFailure("no target \(words[0])")
+            }
+
             let isOurs = name.hasPrefix("sim-")
             flag = FlagSet.Flag(name, isSwitch: target == .dev || target == .bool, "")
             self.target = target

@@ -16,8 +16,12 @@ package struct FlagSet: Sendable {
         let isPair: Bool
 
         package init(
-            _ name: String, isSwitch: Bool = false, isPair: Bool = false, placeholder: String = "value",
-            standard: String = "", _ help: String
+            _ name: String,
+            isSwitch: Bool = false,
+            isPair: Bool = false,
+            placeholder: String = "value",
+            standard: String = "",
+            _ help: String
         ) {
             self.name = name
             self.help = help
@@ -30,7 +34,9 @@ package struct FlagSet: Sendable {
         /// The name of the value, empty for a switch, and the help text without backquotes (Go's `UnquoteUsage`).
         fileprivate var unquoted: (name: String, help: String) {
             let parts = help.split(separator: "`", maxSplits: 2, omittingEmptySubsequences: false)
-            if parts.count == 3 { return (String(parts[1]), parts.joined()) }
+            if parts.count == 3 {
+                return (String(parts[1]), parts.joined())
+            }
             return (isSwitch ? "" : placeholder, help)
         }
     }
@@ -45,43 +51,65 @@ package struct FlagSet: Sendable {
     /// Sorted by name.
     package let flags: [Flag]
 
-    package init(_ flags: [Flag]) { self.flags = flags.sorted { $0.name.utf8.lexicographicallyPrecedes($1.name.utf8) } }
+    package init(_ flags: [Flag]) {
+        self.flags = flags.sorted { $0.name.utf8.lexicographicallyPrecedes($1.name.utf8) }
+    }
 
     /// Calls `set` for every flag with its value, in order. `set` throws an error to refuse a value.
     ///
     /// - Returns: the arguments after the flags.
-    package func parse(_ arguments: [String], set: (_ name: String, _ value: String) throws -> Void) throws(Refusal)
-        -> [String]
-    {
+    package func parse(
+        _ arguments: [String],
+        set: (_ name: String, _ value: String) throws -> Void
+    ) throws(Refusal) -> [String] {
         var rest = arguments[...]
         while let argument = rest.first {
             guard argument.utf8.count > 1, argument.hasPrefix("-") else { break }
+
             rest.removeFirst()
-            if argument == "--" { break }
+            if argument == "--" {
+                break
+            }
+
             let (name, value) = try Self.split(argument)
             guard let flag = flags.first(where: { $0.name == name }) else {
-                if name == "h" || name == "help" { throw .help }
+                if name == "h" || name == "help" {
+                    throw .help
+                }
                 throw .invalid(Self.unknownFlag + name)
             }
+
             try apply(flag, value, &rest, set)
         }
+
         return Array(rest)
     }
 
     private static func split(_ argument: String) throws(Refusal) -> (name: String, value: String?) {
         let body = argument.dropFirst(argument.hasPrefix("--") ? 2 : 1)
-        guard let first = body.first, first != "-", first != "=" else { throw .invalid("bad flag syntax: \(argument)") }
+        guard let first = body.first,
+            first != "-",
+            first != "="
+        else {
+            throw .invalid("bad flag syntax: \(argument)")
+        }
         guard let equals = body.firstIndex(of: "=") else { return (String(body), nil) }
         return (String(body[..<equals]), String(body[body.index(after: equals)...]))
     }
 
     private func apply(
-        _ flag: Flag, _ given: String?, _ rest: inout ArraySlice<String>, _ set: (String, String) throws -> Void
+        _ flag: Flag,
+        _ given: String?,
+        _ rest: inout ArraySlice<String>,
+        _ set: (String, String) throws -> Void
     ) throws(Refusal) {
         guard let value = given ?? (flag.isSwitch ? "true" : rest.popFirst()) else {
             throw .invalid("flag needs an argument: -\(flag.name)")
         }
-        do { try set(flag.name, value) } catch {
+
+        do {
+            try set(flag.name, value)
+        } catch {
             let text = GoQuote.quote(value)
             let subject = flag.isSwitch ? "boolean value \(text) for" : "value \(text) for flag"
             throw .invalid("invalid \(subject) -\(flag.name): \((error as? FormatError)?.message ?? "parse error")")
@@ -97,32 +125,49 @@ package struct FlagSet: Sendable {
 
     /// Returns the end of the message about an unknown flag: `; did you mean -sim-servers?` Nil if none is similar.
     package func hint(for refusal: Refusal) -> String? {
-        guard case .invalid(let message) = refusal, message.hasPrefix(Self.unknownFlag) else { return nil }
+        guard case .invalid(let message) = refusal,
+            message.hasPrefix(Self.unknownFlag)
+        else {
+            return nil
+        }
+
         return NearestWord.hint(
-            for: "-" + message.dropFirst(Self.unknownFlag.count), among: flags.map { "-" + $0.name })
+            for: "-" + message.dropFirst(Self.unknownFlag.count),
+            among: flags.map { "-" + $0.name }
+        )
     }
 
     private static let unknownFlag = "flag provided but not defined: -"
 
     /// All flags in the format of Go's `PrintDefaults`.
     var defaults: String {
-        flags.map { flag in
-            let (name, help) = flag.unquoted
-            let head = "  -\(flag.name)" + (name.isEmpty ? "" : " " + name)
-            let standard = flag.standard.isEmpty ? "" : " (default \(flag.standard))"
-            // A short flag has its help on the same line.
-            let gap = head.utf8.count <= 4 ? "\t" : "\n    \t"
-            let lines = help.split(separator: "\n", omittingEmptySubsequences: false).joined(separator: "\n    \t")
-            return head + gap + lines + standard + "\n"
-        }.joined()
+        flags
+            .map { flag in
+                let (name, help) = flag.unquoted
+                let head = "  -\(flag.name)" + (name.isEmpty ? "" : " " + name)
+                let standard = flag.standard.isEmpty ? "" : " (default \(flag.standard))"
+
+                // A short flag has its help on the same line.
+                let gap = head.utf8.count <= 4 ? "\t" : "\n    \t"
+                let lines = help.split(separator: "\n", omittingEmptySubsequences: false).joined(separator: "\n    \t")
+                return head + gap + lines + standard + "\n"
+            }
+            .joined()
     }
 
     /// Throws an error if the value does not have the type that the flag's placeholder names.
     package func check(_ value: String, of name: String) throws(FormatError) {
         guard let flag = flags.first(where: { $0.name == name }) else { return }
+
         try refuse(
-            if: flag.isPair && !value.utf8.contains(UInt8(ascii: "=")), "Missing \"=\" value in argument: \(value)")
-        if flag.isSwitch, flag.placeholder == "bool" { _ = try GoNumber.bool(value) }
+            if: flag.isPair && !value.utf8.contains(UInt8(ascii: "=")),
+            "Missing \"=\" value in argument: \(value)"
+        )
+
+        if flag.isSwitch, flag.placeholder == "bool" {
+            _ = try GoNumber.bool(value)
+        }
+
         let isFine =
             switch flag.placeholder {
             case _ where flag.isSwitch: Self.bool(value) != nil
@@ -131,11 +176,14 @@ package struct FlagSet: Sendable {
             case "duration": (try? GoDuration.parse(value)) != nil
             default: true
             }
+
         try refuse(if: !isFine, "parse error")
     }
 
     /// Parses a Boolean value like Go; nil if it is invalid.
-    package static func bool(_ text: String) -> Bool? { try? GoNumber.bool(text) }
+    package static func bool(_ text: String) -> Bool? {
+        try? GoNumber.bool(text)
+    }
 
     package func section(_ heading: String) -> String {
         let entries = flags.map { flag in
@@ -154,22 +202,29 @@ package struct FlagSet: Sendable {
         var best = [(cost: Int, next: Int)](repeating: (0, words.count), count: words.count + 1)
         for start in words.indices.reversed() {
             let rest = words[start...].reduce(-1) { $0 + 1 + $1.utf8.count }
-            if rest <= width || start == words.count - 1 { continue }
+            if rest <= width || start == words.count - 1 {
+                continue
+            }
+
             best[start].cost = .max
             var length = -1
             for next in (start + 1)..<words.count {
                 length += 1 + words[next - 1].utf8.count
                 let gap = width - length
                 let cost = gap * gap + best[next].cost + (gap < 0 ? 100_000 : 0)
-                if cost < best[start].cost { best[start] = (cost, next) }
+                if cost < best[start].cost {
+                    best[start] = (cost, next)
+                }
             }
         }
+
         var lines: [String] = []
         var start = 0
         while start < words.count {
             lines.append(words[start..<best[start].next].joined(separator: " "))
             start = best[start].next
         }
+
         return lines
     }
 }
@@ -194,6 +249,7 @@ package enum Invocation: Equatable {
             self = .version
             return
         }
+
         let asksForHelp = considered.contains(where: Self.isHelp)
         guard let start else {
             self = asksForHelp ? .help("") : .unknown
@@ -203,6 +259,7 @@ package enum Invocation: Equatable {
             self = .unknown
             return
         }
+
         if asksForHelp {
             self = .help(name)
         } else if leading.contains(where: { $0.hasPrefix("-") }) {
@@ -213,14 +270,19 @@ package enum Invocation: Equatable {
         }
     }
 
-    private static func isHelp(_ argument: String) -> Bool { ["-h", "-help", "--help"].contains(argument) }
+    private static func isHelp(_ argument: String) -> Bool {
+        ["-h", "-help", "--help"].contains(argument)
+    }
 
     private static func longestName(in arguments: ArraySlice<String>, _ commands: [String]) -> String? {
         let words = arguments.prefix { !$0.isEmpty && !$0.hasPrefix("-") && !$0.contains(" ") }
         for count in stride(from: words.count, to: 0, by: -1) {
             let name = words.prefix(count).joined(separator: " ")
-            if commands.contains(name) { return name }
+            if commands.contains(name) {
+                return name
+            }
         }
+
         return nil
     }
 }

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: MIT
 
 /// A part of the configuration that a stanza fills.
-protocol ConfigurationPart: Sendable { static var keys: [ConfigurationKey<Self>] { get } }
+protocol ConfigurationPart: Sendable {
+    static var keys: [ConfigurationKey<Self>] { get }
+}
 
 /// A key of a stanza: its name, the type of its value, and the setting that it fills.
 ///
@@ -43,7 +45,10 @@ struct ConfigurationKey<Part>: @unchecked Sendable {
 
     /// - Parameter messageName: the key's name in messages, if Consul does not use its path.
     static func duration(
-        _ name: String, _ target: Target<Duration>, _ unread: Unread? = nil, as messageName: String? = nil,
+        _ name: String,
+        _ target: Target<Duration>,
+        _ unread: Unread? = nil,
+        as messageName: String? = nil,
         atLeast least: Duration? = nil
     ) -> Self {
         key(name, .string, target, unread) { stanza, setting in
@@ -59,36 +64,59 @@ struct ConfigurationKey<Part>: @unchecked Sendable {
     static func port(_ name: String, _ target: Target<Int>, _ unread: Unread? = nil) -> Self {
         Self(field: ConfigurationField(name: name, kind: .int, target: target, unread: unread)) { stanza, part in
             stanza.read(name, port: &part[keyPath: target])
-            if part[keyPath: target] > 0 { stanza.report.noteUnread(stanza.prefix + name, unread) }
+            if part[keyPath: target] > 0 {
+                stanza.report.noteUnread(stanza.prefix + name, unread)
+            }
         }
     }
 
     /// A stanza whose keys are those of the setting. `prefix` replaces its path in messages.
-    static func table<Value: ConfigurationPart>(_ name: String, _ target: Target<Value>, prefix: String? = nil) -> Self
-    {
+    static func table<Value: ConfigurationPart>(
+        _ name: String,
+        _ target: Target<Value>,
+        prefix: String? = nil
+    ) -> Self {
         let field = ConfigurationField(name: name, kind: .table(Stanza(Value.self)), target: target)
         return Self(field: field) { root, part in
             let stanza = StanzaReader(
-                root.tree.table(name), prefix: prefix ?? root.prefix + name + ".", report: root.report)
+                root.tree.table(name),
+                prefix: prefix ?? root.prefix + name + ".",
+                report: root.report
+            )
             stanza.read(into: &part[keyPath: target])
         }
     }
 
     /// A key with a type or rules of its own. The part may also read it elsewhere, after the others.
     static func custom(
-        _ name: String, _ kind: ConfigurationField.Kind, _ target: PartialKeyPath<Part>, _ unread: Unread? = nil,
+        _ name: String,
+        _ kind: ConfigurationField.Kind,
+        _ target: PartialKeyPath<Part>,
+        _ unread: Unread? = nil,
         read: @escaping (StanzaReader, inout Part) -> Void = { _, _ in }
     ) -> Self {
         Self(field: ConfigurationField(name: name, kind: kind, target: target, unread: unread)) {
             read($0, &$1)
-            if unread != nil { $0.report.noteUnread($0.prefix + name, unread) }
+            if unread != nil {
+                $0.report.noteUnread($0.prefix + name, unread)
+            }
         }
     }
 
-    static func unread(_ name: String, _ kind: ConfigurationField.Kind, _ reason: Unread, aliases: String...) -> Self {
-        Self(field: ConfigurationField(name: name, kind: kind, aliases: aliases, unread: reason)) { stanza, _ in
-            stanza.report.noteUnread(stanza.prefix + name, reason)
-        }
+    static func unread(
+        _ name: String,
+        _ kind: ConfigurationField.Kind,
+        _ reason: Unread,
+        aliases: String...
+    ) -> Self {
+        Self(
+            field: ConfigurationField(
+                name: name,
+                kind: kind,
+                aliases: aliases,
+                unread: reason
+            )
+        ) { stanza, _ in stanza.report.noteUnread(stanza.prefix + name, reason) }
     }
 
     /// Limits the key to releases that have the change. Others refuse it like an unknown one.
@@ -99,22 +127,31 @@ struct ConfigurationKey<Part>: @unchecked Sendable {
     }
 
     private static func key<Value: Equatable>(
-        _ name: String, _ kind: ConfigurationField.Kind, _ target: Target<Value>, _ unread: Unread?,
+        _ name: String,
+        _ kind: ConfigurationField.Kind,
+        _ target: Target<Value>,
+        _ unread: Unread?,
         _ read: @escaping (StanzaReader, inout Value) -> Void
     ) -> Self {
         Self(field: ConfigurationField(name: name, kind: kind, target: target, unread: unread)) { stanza, part in
             let before = part[keyPath: target]
             read(stanza, &part[keyPath: target])
-            if part[keyPath: target] != before { stanza.report.noteUnread(stanza.prefix + name, unread) }
+            if part[keyPath: target] != before {
+                stanza.report.noteUnread(stanza.prefix + name, unread)
+            }
         }
     }
 }
 
 extension StanzaReader {
-    func read<Part: ConfigurationPart>(into part: inout Part) { read(Part.keys, into: &part) }
+    func read<Part: ConfigurationPart>(into part: inout Part) {
+        read(Part.keys, into: &part)
+    }
 
     func read<Part>(_ keys: [ConfigurationKey<Part>], into part: inout Part) {
-        for key in keys where tree.has(key.field.name) { key.read(self, &part) }
+        for key in keys where tree.has(key.field.name) {
+            key.read(self, &part)
+        }
     }
 }
 
@@ -132,7 +169,9 @@ enum Unread: Sendable, Equatable {
 
 extension ConfigurationReport {
     fileprivate func noteUnread(_ path: String, _ reason: Unread?) {
-        if case .missing? = reason { withoutEffect.append(path) }
+        if case .missing? = reason {
+            withoutEffect.append(path)
+        }
     }
 }
 
@@ -153,18 +192,40 @@ struct StanzaReader {
         StanzaReader(tree.table(key), prefix: prefix + key + ".", report: report)
     }
 
-    func read(_ key: String, into setting: inout Bool) { if let value = tree.bool(key) { setting = value } }
-    func read(_ key: String, into setting: inout Int) { if let value = tree.int(key) { setting = value } }
-    func read(_ key: String, into setting: inout String) { if let value = tree.string(key) { setting = value } }
-
-    func read(_ key: String, into setting: inout [String: String]) {
-        if let value = tree.stringMap(key) { setting.merge(value) { $1 } }
+    func read(_ key: String, into setting: inout Bool) {
+        if let value = tree.bool(key) {
+            setting = value
+        }
     }
 
-    func read(_ key: String, into setting: inout [String]) { if let value = tree.strings(key) { setting += value } }
+    func read(_ key: String, into setting: inout Int) {
+        if let value = tree.int(key) {
+            setting = value
+        }
+    }
+
+    func read(_ key: String, into setting: inout String) {
+        if let value = tree.string(key) {
+            setting = value
+        }
+    }
+
+    func read(_ key: String, into setting: inout [String: String]) {
+        if let value = tree.stringMap(key) {
+            setting.merge(value) { $1 }
+        }
+    }
+
+    func read(_ key: String, into setting: inout [String]) {
+        if let value = tree.strings(key) {
+            setting += value
+        }
+    }
 
     func read(_ key: String, into setting: inout RateLimit) {
-        if let value = tree.float(key) { setting = value < 0 ? .unlimited : .perSecond(value) }
+        if let value = tree.float(key) {
+            setting = value < 0 ? .unlimited : .perSecond(value)
+        }
     }
 
     func read(_ key: String, as name: String? = nil, into setting: inout Duration) {
@@ -174,7 +235,9 @@ struct StanzaReader {
 
     /// Parses a duration. If it is invalid, reports an error and returns zero.
     func duration(_ text: String, _ name: String) -> Duration {
-        do { return try GoDuration.parse(text) } catch {
+        do {
+            return try GoDuration.parse(text)
+        } catch {
             report.fail("\(name): invalid duration: \(GoQuote.quote(text)): \(error.message)")
             return .zero
         }
@@ -191,7 +254,9 @@ struct StanzaReader {
     func read(_ key: String, port setting: inout Int) {
         guard let value = tree.int(key) else { return }
         setting = max(-1, value)
-        if value > 65535 { report.fail("\(prefix)\(key): invalid port: \(value)") }
+        if value > 65535 {
+            report.fail("\(prefix)\(key): invalid port: \(value)")
+        }
     }
 }
 

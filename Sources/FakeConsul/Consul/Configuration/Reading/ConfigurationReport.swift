@@ -2,13 +2,22 @@
 
 /// Throws Consul's message about a setting if the condition is true.
 func refuse(if isWrong: Bool, _ message: @autoclosure () -> String) throws(FormatError) {
-    if isWrong { throw FormatError(message()) }
+    if isWrong {
+        throw FormatError(message())
+    }
 }
 
 /// Returns the value. If it cannot be had, the error says after a colon why.
-func attempt<Value>(_ value: @autoclosure () throws(FormatError) -> Value, failure: @autoclosure () -> String)
-    throws(FormatError) -> Value
-{ do { return try value() } catch { throw FormatError("\(failure()): \(error.message)") } }
+func attempt<Value>(
+    _ value: @autoclosure () throws(FormatError) -> Value,
+    failure: @autoclosure () -> String
+) throws(FormatError) -> Value {
+    do {
+        return try value()
+    } catch {
+        throw FormatError("\(failure()): \(error.message)")
+    }
+}
 
 /// Collects warnings, and errors that do not stop the reading at once. The readers of all stanzas share it.
 final class ConfigurationReport {
@@ -17,16 +26,30 @@ final class ConfigurationReport {
     /// The paths of keys that have no effect on a simulated agent, but would have one on a real one.
     var withoutEffect: [String] = []
 
-    init(warnings: [String] = []) { self.warnings = warnings }
+    init(warnings: [String] = []) {
+        self.warnings = warnings
+    }
 
-    func warn(_ message: String) { warnings.append(message) }
+    func warn(_ message: String) {
+        warnings.append(message)
+    }
 
     /// Adds a warning about something that a simulated agent accepts, but a real one rejects.
-    func warnOfRefusal(_ reason: String) { warn(Self.refusal(reason)) }
+    func warnOfRefusal(_ reason: String) {
+        warn(Self.refusal(reason))
+    }
 
     static let noEffect = "No effect on a simulated agent, see docs/compatibility.md: "
 
-    static func refusal(_ reason: String) -> String { "A real Consul refuses this configuration: " + reason }
-    func fail(_ message: String) { errors.append(message) }
-    func check() throws(FormatError) { try refuse(if: !errors.isEmpty, GoMultiError.text(errors)) }
+    static func refusal(_ reason: String) -> String {
+        "A real Consul refuses this configuration: " + reason
+    }
+
+    func fail(_ message: String) {
+        errors.append(message)
+    }
+
+    func check() throws(FormatError) {
+        try refuse(if: !errors.isEmpty, GoMultiError.text(errors))
+    }
 }

@@ -36,10 +36,19 @@ struct ConfigurationSource: Sendable {
     }
 
     /// Parses the text and moves the values of deprecated keys to their new keys. Adds warnings to the report.
-    func read(_ report: ConfigurationReport, _ release: ConsulRelease) throws(FormatError) -> ConfigurationTree {
+    func read(
+        _ report: ConfigurationReport,
+        _ release: ConsulRelease
+    ) throws(FormatError) -> ConfigurationTree {
         do {
             guard !text.isEmpty, !name.isEmpty else { return ConfigurationTree() }
-            let options = LooseObjectReader.Options(isWeak: false, readsIntegers: format == .hcl, release: release)
+
+            let options = LooseObjectReader.Options(
+                isWeak: false,
+                readsIntegers: format == .hcl,
+                release: release
+            )
+
             let document = JSONValue.object(try members())
             var (tree, unused) = try LooseObjectReader.read(document, options: options) { $0.tree(of: .root) }
             try refuseUnknown(unused, report)
@@ -47,14 +56,18 @@ struct ConfigurationSource: Sendable {
             tree.applyDeprecatedKeys(report)
             tree.gatherDefinitions()
             return tree
-        } catch { throw FormatError("failed to parse \(name): \(error.message)") }
+        } catch {
+            throw FormatError("failed to parse \(name): \(error.message)")
+        }
     }
 
     private func members() throws(FormatError) -> [(name: String, value: JSONValue)] {
         let value = format == .json ? try JSONParser.parse(text, .whole) : try HCL.decode(GoText.string(text))
         switch value {
-        case .object(let members): return members
-        case .null: return []
+        case .object(let members):
+            return members
+        case .null:
+            return []
         default:
             throw FormatError("json: cannot unmarshal \(value.goKind) into Go value of type map[string]interface {}")
         }
@@ -72,6 +85,7 @@ struct ConfigurationSource: Sendable {
                 refused.append("invalid config key " + key)
             }
         }
+
         try refuse(if: !refused.isEmpty, GoMultiError.text(refused))
     }
 }
@@ -92,13 +106,16 @@ extension ConfigurationTree {
         for key in enterpriseKeys {
             report.warn("\(GoQuote.quote(key)) is a Consul Enterprise configuration and will have no effect")
         }
+
         if table("limits").has("http_max_conns_per_client_tls") {
             let key = "limits.http_max_conns_per_client_tls"
             report.warnOfRefusal("it does not know the key \"\(key)\". Here the key has no effect.")
         }
+
         if table("audit").has("file_path") {
             report.warnOfRefusal(
-                "it does not know the key \"audit.file_path\". Here the key is the path of an audit.sink.")
+                "it does not know the key \"audit.file_path\". Here the key is the path of an audit.sink."
+            )
         }
     }
 
@@ -108,7 +125,8 @@ extension ConfigurationTree {
         let audit = table("audit")
         let found: [(String, Bool)] = [
             ("read_replica (or the deprecated non_voting_server)", has("read_replica")),
-            ("segment", string("segment") ?? "" != ""), ("segments", !records("segments").isEmpty),
+            ("segment", string("segment") ?? "" != ""),
+            ("segments", !records("segments").isEmpty),
             ("partition", string("partition") ?? "" != ""),
             ("autopilot.redundancy_zone_tag", autopilot.string("redundancy_zone_tag") ?? "" != ""),
             ("autopilot.upgrade_version_tag", autopilot.string("upgrade_version_tag") ?? "" != ""),
@@ -120,43 +138,65 @@ extension ConfigurationTree {
             ("license_path", has("license_path")),
             ("reporting.license.enabled", table("reporting").table("license").has("enabled")),
         ]
+
         return found.filter(\.1).map(\.0)
     }
 
     /// Moves values to the new names of keys, with Consul's warnings in its order (agent/config/deprecated.go).
     mutating func applyDeprecatedKeys(_ report: ConfigurationReport) {
-        for (old, new) in Self.movedACLKeys { move(old, to: new, report) }
+        for (old, new) in Self.movedACLKeys {
+            move(old, to: new, report)
+        }
+
         appendDeprecatedList("start_join", to: "retry_join", report)
         appendDeprecatedList("start_join_wan", to: "retry_join_wan", report)
+
         if let boltDB = record("raft_boltdb") {
-            fill(["raft_logstore", "boltdb", "no_freelist_sync"], with: .bool(boltDB.bool("NoFreelistSync") ?? false))
+            fill(
+                ["raft_logstore", "boltdb", "no_freelist_sync"],
+                with: .bool(boltDB.bool("NoFreelistSync") ?? false)
+            )
             report.warn(Self.warning("raft_boltdb", "raft_logstore.boltdb"))
         }
+
         applyDeprecatedTLSKeys(report)
     }
 
     private static let movedACLKeys: KeyValuePairs = [
-        "acl.tokens.agent_master": "acl.tokens.agent_recovery", "acl_agent_master_token": "acl.tokens.agent_recovery",
-        "acl_agent_token": "acl.tokens.agent", "acl_token": "acl.tokens.default",
-        "acl.tokens.master": "acl.tokens.initial_management", "acl_master_token": "acl.tokens.initial_management",
-        "acl_replication_token": "acl.tokens.replication", "enable_acl_replication": "acl.enable_token_replication",
-        "acl_datacenter": "primary_datacenter", "acl_default_policy": "acl.default_policy",
-        "acl_down_policy": "acl.down_policy", "acl_ttl": "acl.token_ttl",
+        "acl.tokens.agent_master": "acl.tokens.agent_recovery",
+        "acl_agent_master_token": "acl.tokens.agent_recovery",
+        "acl_agent_token": "acl.tokens.agent",
+        "acl_token": "acl.tokens.default",
+        "acl.tokens.master": "acl.tokens.initial_management",
+        "acl_master_token": "acl.tokens.initial_management",
+        "acl_replication_token": "acl.tokens.replication",
+        "enable_acl_replication": "acl.enable_token_replication",
+        "acl_datacenter": "primary_datacenter",
+        "acl_default_policy": "acl.default_policy",
+        "acl_down_policy": "acl.down_policy",
+        "acl_ttl": "acl.token_ttl",
         "acl_enable_key_list_policy": "acl.enable_key_list_policy",
     ]
 
     private static let enabledSettings = [
-        "acl_replication_token": "acl.enable_token_replication", "acl_datacenter": "acl.enabled",
+        "acl_replication_token": "acl.enable_token_replication",
+        "acl_datacenter": "acl.enabled",
     ]
 
     private mutating func move(_ old: String, to new: String, _ report: ConfigurationReport) {
         guard let value = value(at: Self.path(old)) else { return }
         fill(Self.path(new), with: value)
-        if let enabled = Self.enabledSettings[old] { set(Self.path(enabled), to: .bool(true)) }
+        if let enabled = Self.enabledSettings[old] {
+            set(Self.path(enabled), to: .bool(true))
+        }
         report.warn(Self.warning(old, new))
     }
 
-    private mutating func appendDeprecatedList(_ old: String, to new: String, _ report: ConfigurationReport) {
+    private mutating func appendDeprecatedList(
+        _ old: String,
+        to new: String,
+        _ report: ConfigurationReport
+    ) {
         guard let values = strings(old), !values.isEmpty else { return }
         self[new] = .strings((strings(new) ?? []) + values)
         report.warn(Self.warning(old, new))
@@ -166,7 +206,9 @@ extension ConfigurationTree {
         "The '\(old)' field is deprecated. Use the '\(new)' field instead."
     }
 
-    private static func path(_ text: String) -> [String] { text.split(separator: ".").map(String.init) }
+    private static func path(_ text: String) -> [String] {
+        text.split(separator: ".").map(String.init)
+    }
 
     func value(at path: [String]) -> Value? {
         guard let key = path.first else { return nil }
@@ -177,27 +219,40 @@ extension ConfigurationTree {
         for key in ["ca_file", "ca_path", "cert_file", "key_file", "tls_cipher_suites"] {
             move(key, to: "tls.defaults.\(key)", report)
         }
+
         modernizeTLSVersion(report)
         move("tls_min_version", to: "tls.defaults.tls_min_version", report)
+
         if has("verify_incoming"), table("tls").table("grpc").bool("verify_incoming") == nil {
             // The top-level key never applied to gRPC, so gRPC must not inherit it.
             set(["tls", "grpc", "verify_incoming"], to: .bool(false))
         }
+
         move("verify_incoming", to: "tls.defaults.verify_incoming", report)
         move("verify_incoming_https", to: "tls.https.verify_incoming", report)
         move("verify_incoming_rpc", to: "tls.internal_rpc.verify_incoming", report)
         move("verify_outgoing", to: "tls.defaults.verify_outgoing", report)
         move("verify_server_hostname", to: "tls.internal_rpc.verify_server_hostname", report)
+
         if has("tls_prefer_server_cipher_suites") {
             report.warn("The 'tls_prefer_server_cipher_suites' field is deprecated and will be ignored.")
         }
     }
 
     private mutating func modernizeTLSVersion(_ report: ConfigurationReport) {
-        guard let old = string("tls_min_version"), table("tls").table("defaults").string("tls_min_version") == nil,
-            let new = ["": "TLS_AUTO", "tls10": "TLSv1_0", "tls11": "TLSv1_1", "tls12": "TLSv1_2", "tls13": "TLSv1_3"][
-                old]
-        else { return }
+        guard let old = string("tls_min_version"),
+            table("tls").table("defaults").string("tls_min_version") == nil,
+            let new = [
+                "": "TLS_AUTO",
+                "tls10": "TLSv1_0",
+                "tls11": "TLSv1_1",
+                "tls12": "TLSv1_2",
+                "tls13": "TLSv1_3",
+            ][old]
+        else {
+            return
+        }
+
         report.warn("'tls_min_version' value '\(old)' is deprecated, please specify '\(new)' instead")
         self["tls_min_version"] = .string(new)
     }

@@ -26,26 +26,37 @@ struct ConfigurationTree: Sendable {
         set { values[key] = newValue }
     }
 
-    func has(_ key: String) -> Bool { values[key] != nil }
+    func has(_ key: String) -> Bool {
+        values[key] != nil
+    }
 
-    mutating func merge(_ later: ConfigurationTree) { values.merge(later.values) { $0.merged(with: $1) } }
+    mutating func merge(_ later: ConfigurationTree) {
+        values.merge(later.values) { $0.merged(with: $1) }
+    }
 }
 
 extension ConfigurationTree.Value {
     fileprivate func merged(with later: Self) -> Self {
         switch (self, later) {
-        case (.strings(let a), .strings(let b)): return .strings(a + b)
-        case (.stringMap(let a), .stringMap(let b)): return .stringMap(a.merging(b) { $1 })
-        case (.stringsMap(let a), .stringsMap(let b)): return .stringsMap(a.merging(b) { $1 })
-        case (.records(let a), .records(let b)): return .records(a + b)
-        case (.recordMap(let a), .recordMap(let b)): return .recordMap(a.merging(b) { $1 })
-        case (.objects(let a), .objects(let b)): return .objects(a + b)
+        case (.strings(let a), .strings(let b)):
+            return .strings(a + b)
+        case (.stringMap(let a), .stringMap(let b)):
+            return .stringMap(a.merging(b) { $1 })
+        case (.stringsMap(let a), .stringsMap(let b)):
+            return .stringsMap(a.merging(b) { $1 })
+        case (.records(let a), .records(let b)):
+            return .records(a + b)
+        case (.recordMap(let a), .recordMap(let b)):
+            return .recordMap(a.merging(b) { $1 })
+        case (.objects(let a), .objects(let b)):
+            return .objects(a + b)
         case (.object(let a), .object(let b)):
             return .object(a.filter { member in !b.contains { $0.name == member.name } } + b)
         case (.table(var a), .table(let b)):
             a.merge(b)
             return .table(a)
-        default: return later
+        default:
+            return later
         }
     }
 
@@ -75,18 +86,58 @@ extension ConfigurationTree.Value {
 // MARK: Reading
 
 extension ConfigurationTree {
-    func bool(_ key: String) -> Bool? { if case .bool(let value)? = values[key] { value } else { nil } }
-    func int(_ key: String) -> Int? { if case .int(let value)? = values[key] { value } else { nil } }
-    func float(_ key: String) -> Double? { if case .float(let value)? = values[key] { value } else { nil } }
-    func string(_ key: String) -> String? { if case .string(let value)? = values[key] { value } else { nil } }
-    func strings(_ key: String) -> [String]? { if case .strings(let value)? = values[key] { value } else { nil } }
+    func bool(_ key: String) -> Bool? {
+        if case .bool(let value)? = values[key] {
+            value
+        } else {
+            nil
+        }
+    }
+
+    func int(_ key: String) -> Int? {
+        if case .int(let value)? = values[key] {
+            value
+        } else {
+            nil
+        }
+    }
+
+    func float(_ key: String) -> Double? {
+        if case .float(let value)? = values[key] {
+            value
+        } else {
+            nil
+        }
+    }
+
+    func string(_ key: String) -> String? {
+        if case .string(let value)? = values[key] {
+            value
+        } else {
+            nil
+        }
+    }
+
+    func strings(_ key: String) -> [String]? {
+        if case .strings(let value)? = values[key] {
+            value
+        } else {
+            nil
+        }
+    }
 
     func stringMap(_ key: String) -> [String: String]? {
-        if case .stringMap(let value)? = values[key] { value } else { nil }
+        if case .stringMap(let value)? = values[key] {
+            value
+        } else {
+            nil
+        }
     }
 
     /// The table or record at the key; empty if there is none.
-    func table(_ key: String) -> ConfigurationTree { record(key) ?? ConfigurationTree() }
+    func table(_ key: String) -> ConfigurationTree {
+        record(key) ?? ConfigurationTree()
+    }
 
     func record(_ key: String) -> ConfigurationTree? {
         switch values[key] {
@@ -96,7 +147,11 @@ extension ConfigurationTree {
     }
 
     func records(_ key: String) -> [ConfigurationTree] {
-        if case .records(let value)? = values[key] { value } else { [] }
+        if case .records(let value)? = values[key] {
+            value
+        } else {
+            []
+        }
     }
 
     func recordMap(_ key: String) -> [(name: String, value: ConfigurationTree)] {
@@ -105,13 +160,27 @@ extension ConfigurationTree {
     }
 
     func object(_ key: String) -> [(name: String, value: JSONValue)]? {
-        if case .object(let value)? = values[key] { value } else { nil }
+        if case .object(let value)? = values[key] {
+            value
+        } else {
+            nil
+        }
     }
 
-    func objects(_ key: String) -> [JSONValue] { if case .objects(let value)? = values[key] { value } else { [] } }
+    func objects(_ key: String) -> [JSONValue] {
+        if case .objects(let value)? = values[key] {
+            value
+        } else {
+            []
+        }
+    }
 
     /// Sets the value at a path, unless it is already set.
-    mutating func fill(_ path: [String], with value: Value) { if self.value(at: path) == nil { set(path, to: value) } }
+    mutating func fill(_ path: [String], with value: Value) {
+        if self.value(at: path) == nil {
+            set(path, to: value)
+        }
+    }
 
     mutating func set(_ path: [String], to value: Value) {
         guard let key = path.first else { return }
@@ -119,12 +188,15 @@ extension ConfigurationTree {
             values[key] = value
             return
         }
+
         var inner = table(key)
         inner.set(Array(path.dropFirst()), to: value)
         values[key] = .table(inner)
     }
 
-    var json: JSONValue { .object(values.sorted { $0.key < $1.key }.map { (name: $0.key, value: $0.value.json) }) }
+    var json: JSONValue {
+        .object(values.sorted { $0.key < $1.key }.map { (name: $0.key, value: $0.value.json) })
+    }
 }
 
 // MARK: Writing
@@ -133,28 +205,39 @@ extension LooseObjectReader {
     /// Converts a parsed file into settings. Refuses values of the wrong type with mapstructure's errors.
     mutating func tree(of stanza: Stanza) -> ConfigurationTree {
         var tree = ConfigurationTree()
-        for field in stanza.fields where options.release.has(since: field.since) { tree[field.name] = value(of: field) }
+        for field in stanza.fields where options.release.has(since: field.since) {
+            tree[field.name] = value(of: field)
+        }
         return tree
     }
 
     private mutating func value(of field: ConfigurationField) -> ConfigurationTree.Value? {
         switch field.kind {
-        case .strings: return elements(field.name, field.aliases).map { .strings(texts($0)) }
+        case .strings:
+            return elements(field.name, field.aliases).map { .strings(texts($0)) }
         case .records(let stanza):
-            return elements(field.name, field.aliases).map { .records($0.map { decode($0) { $0.tree(of: stanza) } }) }
-        case .objects: return elements(field.name, field.aliases).map { .objects($0.map { .object(object($0)) }) }
-        case .stringMap: return map(of: field) { $0.text($1) }.map { .stringMap($0) }
+            return elements(field.name, field.aliases).map {
+                .records($0.map { decode($0) { $0.tree(of: stanza) } })
+            }
+        case .objects:
+            return elements(field.name, field.aliases).map { .objects($0.map { .object(object($0)) }) }
+        case .stringMap:
+            return map(of: field) { $0.text($1) }.map { .stringMap($0) }
         case .stringsMap:
             return map(of: field) { reader, place in reader.elements(place).map { reader.texts($0) } }.map {
                 .stringsMap($0)
             }
         case .recordMap(let stanza):
             return map(of: field) { $0.decode($1) { $0.tree(of: stanza) } }.map { .recordMap($0) }
-        default: return single(field.name, field.aliases).flatMap { value(at: $0, as: field.kind) }
+        default:
+            return single(field.name, field.aliases).flatMap { value(at: $0, as: field.kind) }
         }
     }
 
-    private mutating func value(at place: Place, as kind: ConfigurationField.Kind) -> ConfigurationTree.Value? {
+    private mutating func value(
+        at place: Place,
+        as kind: ConfigurationField.Kind
+    ) -> ConfigurationTree.Value? {
         switch kind {
         case .bool: bool(place).map { .bool($0) }
         case .int: integer(place, "int").map { .int(Int($0)) }
@@ -172,14 +255,19 @@ extension LooseObjectReader {
         path.hasPrefix("limits.") ? "uint64" : path.hasPrefix("dns_config.soa.") ? "uint32" : "uint"
     }
 
-    private mutating func map<Member>(of field: ConfigurationField, _ decode: (inout Self, Place) -> Member?)
-        -> [String: Member]?
-    {
+    private mutating func map<Member>(
+        of field: ConfigurationField,
+        _ decode: (inout Self, Place) -> Member?
+    ) -> [String: Member]? {
         // HCL makes a list of repeated blocks. Consul refuses that, but `instances` is not Consul's.
         let canRepeat = field.name == "instances"
         guard let entries = entries(field.name, field.aliases, canRepeat: canRepeat) else { return nil }
+
         var result: [String: Member] = [:]
-        for (name, place) in entries { result[name] = decode(&self, place) }
+        for (name, place) in entries {
+            result[name] = decode(&self, place)
+        }
+
         return result
     }
 
@@ -187,7 +275,9 @@ extension LooseObjectReader {
         Self.unwrapped(place).flatMap { $0.value.isNull ? nil : string($0, "string") } ?? ""
     }
 
-    private mutating func texts(_ places: [Place]) -> [String] { places.map { text($0) } }
+    private mutating func texts(_ places: [Place]) -> [String] {
+        places.map { text($0) }
+    }
 
     private mutating func object(_ place: Place) -> [(name: String, value: JSONValue)] {
         members(place).map { ($0.name, FreeForm.unwrappingSingletons($0.value)) }

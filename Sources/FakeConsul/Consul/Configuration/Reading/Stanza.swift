@@ -7,9 +7,13 @@
 struct Stanza: Sendable {
     private let groups: @Sendable () -> [[ConfigurationField]]
 
-    init(_ groups: @escaping @Sendable () -> [[ConfigurationField]]) { self.groups = groups }
+    init(_ groups: @escaping @Sendable () -> [[ConfigurationField]]) {
+        self.groups = groups
+    }
 
-    init<Part: ConfigurationPart>(_ part: Part.Type) { self.init { [Part.keys.map(\.field)] } }
+    init<Part: ConfigurationPart>(_ part: Part.Type) {
+        self.init { [Part.keys.map(\.field)] }
+    }
 
     var fields: [ConfigurationField] { .all(groups()) }
 
@@ -57,19 +61,38 @@ struct ConfigurationField {
 }
 
 extension [ConfigurationField] {
-    static func all(_ groups: [[ConfigurationField]]) -> Self { groups.flatMap { $0 } }
-    static func bools(_ names: String...) -> Self { names.map { ConfigurationField(name: $0, kind: .bool) } }
-    static func ints(_ names: String...) -> Self { names.map { ConfigurationField(name: $0, kind: .int) } }
-    static func strings(_ names: String...) -> Self { names.map { ConfigurationField(name: $0, kind: .string) } }
-    static func lists(_ names: String...) -> Self { names.map { ConfigurationField(name: $0, kind: .strings) } }
-    static func maps(_ names: String...) -> Self { names.map { ConfigurationField(name: $0, kind: .stringMap) } }
+    static func all(_ groups: [[ConfigurationField]]) -> Self {
+        groups.flatMap { $0 }
+    }
+
+    static func bools(_ names: String...) -> Self {
+        names.map { ConfigurationField(name: $0, kind: .bool) }
+    }
+
+    static func ints(_ names: String...) -> Self {
+        names.map { ConfigurationField(name: $0, kind: .int) }
+    }
+
+    static func strings(_ names: String...) -> Self {
+        names.map { ConfigurationField(name: $0, kind: .string) }
+    }
+
+    static func lists(_ names: String...) -> Self {
+        names.map { ConfigurationField(name: $0, kind: .strings) }
+    }
+
+    static func maps(_ names: String...) -> Self {
+        names.map { ConfigurationField(name: $0, kind: .stringMap) }
+    }
 
     static func table(_ name: String, _ stanza: Stanza) -> Self {
         [ConfigurationField(name: name, kind: .table(stanza))]
     }
+
     static func record(_ name: String, _ stanza: Stanza) -> Self {
         [ConfigurationField(name: name, kind: .record(stanza))]
     }
+
     static func records(_ name: String, _ stanza: Stanza) -> Self {
         [ConfigurationField(name: name, kind: .records(stanza))]
     }

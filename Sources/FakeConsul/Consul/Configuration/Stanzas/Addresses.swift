@@ -14,10 +14,15 @@ extension AgentConfiguration {
         var https: [ConfiguredAddress] = []
         var grpc: [ConfiguredAddress] = []
         var grpcTLS: [ConfiguredAddress] = []
+
         /// The addresses tagged `lan`, `lan_ipv4`, `wan`, `wan_ipv4` and so on, and those from the configuration.
         var tagged: [String: String] = [
-            "lan": "127.0.0.1", "lan_ipv4": "127.0.0.1", "wan": "127.0.0.1", "wan_ipv4": "127.0.0.1",
+            "lan": "127.0.0.1",
+            "lan_ipv4": "127.0.0.1",
+            "wan": "127.0.0.1",
+            "wan_ipv4": "127.0.0.1",
         ]
+
         var translateWAN = false
         var unixSocket = UnixSocket()
 
@@ -28,13 +33,18 @@ extension AgentConfiguration {
             var user = ""
 
             static let keys: [ConfigurationKey<Self>] = [
-                .string("group", \.group), .string("mode", \.mode), .string("user", \.user),
+                .string("group", \.group),
+                .string("mode", \.mode),
+                .string("user", \.user),
             ]
         }
 
         static let keys: [ConfigurationKey<Self>] = [
-            .custom("dns", .string, \.dns), .custom("http", .string, \.http), .custom("https", .string, \.https),
-            .custom("grpc", .string, \.grpc, .noGRPC), .custom("grpc_tls", .string, \.grpcTLS, .noGRPC),
+            .custom("dns", .string, \.dns),
+            .custom("http", .string, \.http),
+            .custom("https", .string, \.https),
+            .custom("grpc", .string, \.grpc, .noGRPC),
+            .custom("grpc_tls", .string, \.grpcTLS, .noGRPC),
         ]
     }
 
@@ -46,10 +56,13 @@ extension AgentConfiguration {
         .custom("advertise_addr_wan", .string, \.addresses.advertiseWAN),
         .custom("advertise_addr_wan_ipv4", .string, \.addresses.tagged),
         .custom("advertise_addr_wan_ipv6", .string, \.addresses.tagged),
-        .custom("bind_addr", .string, \.addresses.bind), .custom("client_addr", .string, \.addresses.clients),
-        .custom("serf_lan", .string, \.addresses.serfLAN), .custom("serf_wan", .string, \.addresses.serfWAN),
+        .custom("bind_addr", .string, \.addresses.bind),
+        .custom("client_addr", .string, \.addresses.clients),
+        .custom("serf_lan", .string, \.addresses.serfLAN),
+        .custom("serf_wan", .string, \.addresses.serfWAN),
         .custom("tagged_addresses", .stringMap, \.addresses.tagged),
-        .bool("translate_wan_addrs", \.addresses.translateWAN), .table("unix_sockets", \.addresses.unixSocket),
+        .bool("translate_wan_addrs", \.addresses.translateWAN),
+        .table("unix_sockets", \.addresses.unixSocket),
         .table("addresses", \.addresses),
     ]
 
@@ -69,17 +82,28 @@ extension AgentConfiguration {
         var expose = 21500...21755
 
         static let keys: [ConfigurationKey<Self>] = [
-            .port("dns", \.dns), .port("http", \.http), .port("https", \.https), .port("server", \.server),
-            .port("grpc", \.grpc, .noGRPC), .port("grpc_tls", \.grpcTLS, .noGRPC), .port("serf_lan", \.serfLAN),
-            .port("serf_wan", \.serfWAN), .custom("proxy_min_port", .int, \.proxy, .asInConsul),
-            .custom("proxy_max_port", .int, \.proxy, .asInConsul), .custom("sidecar_min_port", .int, \.sidecar),
-            .custom("sidecar_max_port", .int, \.sidecar), .custom("expose_min_port", .int, \.expose),
+            .port("dns", \.dns),
+            .port("http", \.http),
+            .port("https", \.https),
+            .port("server", \.server),
+            .port("grpc", \.grpc, .noGRPC),
+            .port("grpc_tls", \.grpcTLS, .noGRPC),
+            .port("serf_lan", \.serfLAN),
+            .port("serf_wan", \.serfWAN),
+            .custom("proxy_min_port", .int, \.proxy, .asInConsul),
+            .custom("proxy_max_port", .int, \.proxy, .asInConsul),
+            .custom("sidecar_min_port", .int, \.sidecar),
+            .custom("sidecar_max_port", .int, \.sidecar),
+            .custom("expose_min_port", .int, \.expose),
             .custom("expose_max_port", .int, \.expose),
         ]
 
         mutating func complete(_ stanza: StanzaReader) throws(FormatError) {
             // Any free HTTP port suggests several agents on one machine, so the default DNS port could be taken.
-            if http == 0 && !stanza.tree.has("dns") { dns = 0 }
+            if http == 0 && !stanza.tree.has("dns") {
+                dns = 0
+            }
+
             try refuse(if: server < 0, "server-port must be greater than zero")
             try refuse(if: serfLAN < 0, "serf-lan-port must be greater than zero")
             try Self.read(stanza, "proxy", into: &proxy)
@@ -87,14 +111,20 @@ extension AgentConfiguration {
             try Self.read(stanza, "expose", into: &expose)
         }
 
-        private static func read(_ stanza: StanzaReader, _ name: String, into range: inout ClosedRange<Int>)
-            throws(FormatError)
-        {
-            var (least, most) = (range.lowerBound, range.upperBound)
+        private static func read(
+            _ stanza: StanzaReader,
+            _ name: String,
+            into range: inout ClosedRange<Int>
+        ) throws(FormatError) {
+            var least = range.lowerBound
+            var most = range.upperBound
             stanza.read("\(name)_min_port", port: &least)
             stanza.read("\(name)_max_port", port: &most)
             try refuse(
-                if: least > most, "\(name)_min_port must be less than \(name)_max_port. To disable, set both to zero.")
+                if: least > most,
+                "\(name)_min_port must be less than \(name)_max_port. To disable, set both to zero."
+            )
+
             range = least...most
         }
     }
@@ -103,7 +133,9 @@ extension AgentConfiguration {
 extension AgentConfiguration.Addresses {
     /// Reads the addresses. Templates and defaults depend on this machine's interfaces (agent/config/builder.go).
     mutating func read(
-        _ root: StanzaReader, _ ports: AgentConfiguration.Ports, _ interfaces: NetworkInterfaces,
+        _ root: StanzaReader,
+        _ ports: AgentConfiguration.Ports,
+        _ interfaces: NetworkInterfaces,
         _ release: ConsulRelease
     ) throws(FormatError) {
         let expander = AddressExpander(interfaces: interfaces, report: root.report)
@@ -112,40 +144,64 @@ extension AgentConfiguration.Addresses {
         readClients(root.tree, expander, ports)
     }
 
-    private mutating func readBind(_ tree: ConfigurationTree, _ expander: AddressExpander, _ release: ConsulRelease)
-        throws(FormatError)
-    {
+    private mutating func readBind(
+        _ tree: ConfigurationTree,
+        _ expander: AddressExpander,
+        _ release: ConsulRelease
+    ) throws(FormatError) {
         if let text = tree.string("bind_addr") {
             let earlier = expander.report.errors.count
             let targets = expander.targets("bind_addr", text)
             let refusals = expander.report.errors[earlier...]
-            try refuse(if: release.has(.validationTexts) && !refusals.isEmpty, GoMultiError.text(Array(refusals)))
+            try refuse(
+                if: release.has(.validationTexts) && !refusals.isEmpty,
+                GoMultiError.text(Array(refusals))
+            )
+
             try refuse(if: targets.isEmpty, "bind_addr cannot be empty")
             try refuse(
                 if: targets.count > 1,
-                "bind_addr cannot contain multiple addresses. Use 'addresses.{dns,http,https}' instead.")
-            guard let address = targets[0].ip else { throw FormatError("bind_addr cannot be a unix socket") }
+                "bind_addr cannot contain multiple addresses. Use 'addresses.{dns,http,https}' instead."
+            )
+
+            guard let address = targets[0].ip else {
+                throw FormatError("bind_addr cannot be a unix socket")
+            }
+
             bind = address
         }
+
         serfLAN = expander.address("serf_lan", tree.string("serf_lan")) ?? bind
         serfWAN = expander.address("serf_wan", tree.string("serf_wan")) ?? bind
     }
 
-    private mutating func readAdvertised(_ tree: ConfigurationTree, _ expander: AddressExpander) throws(FormatError) {
-        func address(_ key: String) -> IPAddress? { expander.address(key, tree.string(key)) }
+    private mutating func readAdvertised(
+        _ tree: ConfigurationTree,
+        _ expander: AddressExpander
+    ) throws(FormatError) {
+        func address(_ key: String) -> IPAddress? {
+            expander.address(key, tree.string(key))
+        }
+
         for (key, name) in [("advertise_addr", "Advertise"), ("advertise_addr_wan", "Advertise WAN")] {
             let isAny = ["0.0.0.0", "::", "[::]"].contains(tree.string(key) ?? "")
             try refuse(if: isAny, "\(name) address cannot be 0.0.0.0, :: or [::]")
         }
+
         advertiseLAN = address("advertise_addr") ?? bind
-        if advertiseLAN.isUnspecified { advertiseLAN = try Self.detect(like: advertiseLAN, expander.interfaces) }
+        if advertiseLAN.isUnspecified {
+            advertiseLAN = try Self.detect(like: advertiseLAN, expander.interfaces)
+        }
+
         // Consul reads this address twice, so its errors stand there twice.
         _ = address("advertise_addr")
         advertiseWAN = address("advertise_addr_wan") ?? advertiseLAN
         tagged = tree.stringMap("tagged_addresses") ?? [:]
+
         // Without a setting for a family, the address is used if it belongs to the family.
         for (name, key, plain) in [
-            ("lan", "advertise_addr", advertiseLAN), ("wan", "advertise_addr_wan", advertiseWAN),
+            ("lan", "advertise_addr", advertiseLAN),
+            ("wan", "advertise_addr_wan", advertiseWAN),
         ] {
             tagged[name] = plain.description
             for (family, isV4) in [("ipv4", true), ("ipv6", false)] {
@@ -157,30 +213,45 @@ extension AgentConfiguration.Addresses {
         }
     }
 
-    private static func detect(like any: IPAddress, _ interfaces: NetworkInterfaces) throws(FormatError) -> IPAddress {
+    private static func detect(
+        like any: IPAddress,
+        _ interfaces: NetworkInterfaces
+    ) throws(FormatError) -> IPAddress {
         let (kind, found) =
             any.v4 != nil ? ("private IPv4", interfaces.privateV4) : ("public IPv6", interfaces.publicV6)
         try refuse(if: found.isEmpty, "No \(kind) address found")
         try refuse(
             if: found.count > 1,
-            "Multiple \(kind) addresses found. Please configure one with 'bind' and/or 'advertise'.")
+            "Multiple \(kind) addresses found. Please configure one with 'bind' and/or 'advertise'."
+        )
+
         return found[0]
     }
 
     private mutating func readClients(
-        _ tree: ConfigurationTree, _ expander: AddressExpander, _ ports: AgentConfiguration.Ports
+        _ tree: ConfigurationTree,
+        _ expander: AddressExpander,
+        _ ports: AgentConfiguration.Ports
     ) {
-        if let text = tree.string("client_addr") { clients = expander.addresses("client_addr", text) }
+        if let text = tree.string("client_addr") {
+            clients = expander.addresses("client_addr", text)
+        }
+
         if clients.isEmpty {
             expander.report.warn(
-                "client_addr is empty, client services (DNS, HTTP, HTTPS, GRPC) will not be listening for connections")
+                "client_addr is empty, client services (DNS, HTTP, HTTPS, GRPC) will not be listening for connections"
+            )
         }
+
         let stanza = tree.table("addresses")
         func listeners(_ key: String, _ port: Int) -> [ConfiguredAddress] {
             let own = expander.targets("addresses.\(key)", stanza.string(key), port: port)
-            if port < 0 { return [] }
+            if port < 0 {
+                return []
+            }
             return own.isEmpty ? clients.map { .ip($0, port: port) } : own
         }
+
         dns = listeners("dns", ports.dns)
         http = listeners("http", ports.http)
         https = listeners("https", ports.https)

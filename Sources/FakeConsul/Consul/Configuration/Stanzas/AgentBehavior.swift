@@ -33,9 +33,12 @@ extension AgentConfiguration {
         .bool("disable_update_check", \.agent.disableUpdateCheck, .noUpdateCheck),
         .bool("enable_agent_tls_for_checks", \.agent.enableAgentTLSForChecks),
         .bool("enable_central_service_config", \.agent.enableCentralServiceConfig),
-        .bool("enable_debug", \.agent.enableDebug), .bool("enable_syslog", \.agent.enableSyslog),
-        .string("syslog_facility", \.agent.syslogFacility), .duration("session_ttl_min", \.agent.sessionTTLMin),
-        .bool("use_streaming_backend", \.agent.useStreamingBackend), .table("xds", \.agent),
+        .bool("enable_debug", \.agent.enableDebug),
+        .bool("enable_syslog", \.agent.enableSyslog),
+        .string("syslog_facility", \.agent.syslogFacility),
+        .duration("session_ttl_min", \.agent.sessionTTLMin),
+        .bool("use_streaming_backend", \.agent.useStreamingBackend),
+        .table("xds", \.agent),
         .unread("cloud", .record(.cloud), .missing("There is no link to HashiCorp's cloud")),
     ]
 
@@ -55,16 +58,19 @@ extension AgentConfiguration {
 
     // swift-format-ignore
     static let checkKeys: [ConfigurationKey<Self>] = [
-        .duration("check_update_interval", \.checks.updateInterval),
-        .int("check_output_max_size", \.checks.outputMaxSize), .bool("discard_check_output", \.checks.discardOutput),
-        .custom("enable_script_checks", .bool, \.checks.enableScripts) {
+.duration("check_update_interval", \.checks.updateInterval),
+.int("check_output_max_size", \.checks.outputMaxSize),
+.bool("discard_check_output", \.checks.discardOutput),
+.custom("enable_script_checks", .bool, \.checks.enableScripts) {
             $0.read("enable_script_checks", into: &$1.checks.enableScripts)
             $1.checks.enableLocalScripts = $1.checks.enableScripts
         },
-        .bool("enable_local_script_checks", \.checks.enableLocalScripts),
-        .custom("check", .record(.check), \.nodeChecks), .custom("checks", .records(.check), \.nodeChecks),
-        .custom("service", .record(.service), \.services), .custom("services", .records(.service), \.services),
-    ]
+.bool("enable_local_script_checks", \.checks.enableLocalScripts),
+.custom("check", .record(.check), \.nodeChecks),
+.custom("checks", .records(.check), \.nodeChecks),
+.custom("service", .record(.service), \.services),
+.custom("services", .records(.service), \.services),
+]
 
     struct Log: Sendable, Equatable {
         /// The level as configured. An unknown level is an error at the start, but only a warning in a reload.
@@ -80,8 +86,11 @@ extension AgentConfiguration {
     }
 
     static let logKeys: [ConfigurationKey<Self>] = [
-        .string("log_level", \.log.levelName), .bool("log_json", \.log.json), .string("log_file", \.log.file),
-        .duration("log_rotate_duration", \.log.rotateDuration), .int("log_rotate_bytes", \.log.rotateBytes),
+        .string("log_level", \.log.levelName),
+        .bool("log_json", \.log.json),
+        .string("log_file", \.log.file),
+        .duration("log_rotate_duration", \.log.rotateDuration),
+        .int("log_rotate_bytes", \.log.rotateBytes),
         .int("log_rotate_max_files", \.log.rotateMaxFiles),
     ]
 
@@ -113,7 +122,8 @@ extension AgentConfiguration {
             private static let noWarnings = Unread.missing("The log has no warnings of certificates that end soon")
 
             static let keys: [ConfigurationKey<Self>] = [
-                .bool("enabled", \.isEnabled), .duration("cache_duration", \.cacheDuration, .asInConsul),
+                .bool("enabled", \.isEnabled),
+                .duration("cache_duration", \.cacheDuration, .asInConsul),
                 .int("critical_threshold_days", \.criticalDays, noWarnings),
                 .int("warning_threshold_days", \.warningDays, noWarnings),
                 .int("info_threshold_days", \.infoDays, .asInConsul),
@@ -126,23 +136,48 @@ extension AgentConfiguration {
 
         static let keys: [ConfigurationKey<Self>] =
             [
-                .string("metrics_prefix", \.metricsPrefix), .bool("disable_hostname", \.disableHostname),
-                .bool("enable_host_metrics", \.enableHostMetrics), .bool("filter_default", \.filterDefault),
-                .bool("retry_failed_connection", \.retryFailedConnection, .needless("Metrics are always sent again")),
-                .string("dogstatsd_addr", \.dogstatsdAddress), .strings("dogstatsd_tags", \.dogstatsdTags),
-                .string("statsd_address", \.statsdAddress), .string("statsite_address", \.statsiteAddress),
-                .bool("disable_per_tenancy_usage_metrics", \.disablePerTenancyUsageMetrics, .asInConsul).since(
-                    .tenancyMetricsSetting),
-                .duration("prometheus_retention_time", \.prometheusRetentionTime, as: "prometheus_retention_time"),
+                .string("metrics_prefix", \.metricsPrefix),
+                .bool("disable_hostname", \.disableHostname),
+                .bool("enable_host_metrics", \.enableHostMetrics),
+                .bool("filter_default", \.filterDefault),
+                .bool(
+                    "retry_failed_connection",
+                    \.retryFailedConnection,
+                    .needless("Metrics are always sent again")
+                ),
+                .string("dogstatsd_addr", \.dogstatsdAddress),
+                .strings("dogstatsd_tags", \.dogstatsdTags),
+                .string("statsd_address", \.statsdAddress),
+                .string("statsite_address", \.statsiteAddress),
+                .bool(
+                    "disable_per_tenancy_usage_metrics",
+                    \.disablePerTenancyUsageMetrics,
+                    .asInConsul
+                ).since(.tenancyMetricsSetting),
+                .duration(
+                    "prometheus_retention_time",
+                    \.prometheusRetentionTime,
+                    as: "prometheus_retention_time"
+                ),
                 .custom("prefix_filter", .strings, \.allowedPrefixes),
                 .table("certificate", \.certificate).since(.certificateMetrics),
             ] + circonusKeys
 
         private static var circonusKeys: [ConfigurationKey<Self>] {
             [
-                "api_app", "api_token", "api_url", "broker_id", "broker_select_tag", "check_display_name",
-                "check_force_metric_activation", "check_id", "check_instance_id", "check_search_tag", "check_tags",
-                "submission_interval", "submission_url",
+                "api_app",
+                "api_token",
+                "api_url",
+                "broker_id",
+                "broker_select_tag",
+                "check_display_name",
+                "check_force_metric_activation",
+                "check_id",
+                "check_instance_id",
+                "check_search_tag",
+                "check_tags",
+                "submission_interval",
+                "submission_url",
             ].map { .unread("circonus_" + $0, .string, .missing("No metrics go to Circonus")) }
         }
 
@@ -150,13 +185,20 @@ extension AgentConfiguration {
             let hidden = metricsPrefix + "." + Self.hiddenByDefault
             for rule in stanza.tree.strings("prefix_filter") ?? [] {
                 switch rule.utf8.first {
-                case UInt8(ascii: "+")?: allowedPrefixes.append(String(rule.dropFirst()))
-                case UInt8(ascii: "-")?: blockedPrefixes.append(String(rule.dropFirst()))
-                case nil: stanza.report.warn("Cannot have empty filter rule in prefix_filter")
-                default: stanza.report.warn("Filter rule must begin with either '+' or '-': \(GoQuote.quote(rule))")
+                case UInt8(ascii: "+")?:
+                    allowedPrefixes.append(String(rule.dropFirst()))
+                case UInt8(ascii: "-")?:
+                    blockedPrefixes.append(String(rule.dropFirst()))
+                case nil:
+                    stanza.report.warn("Cannot have empty filter rule in prefix_filter")
+                default:
+                    stanza.report.warn("Filter rule must begin with either '+' or '-': \(GoQuote.quote(rule))")
                 }
             }
-            if !allowedPrefixes.contains(hidden) && !blockedPrefixes.contains(hidden) { blockedPrefixes.append(hidden) }
+
+            if !allowedPrefixes.contains(hidden) && !blockedPrefixes.contains(hidden) {
+                blockedPrefixes.append(hidden)
+            }
         }
     }
 }

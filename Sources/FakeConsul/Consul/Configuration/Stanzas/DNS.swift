@@ -25,7 +25,9 @@ extension AgentConfiguration {
         var useCache = false
         var cacheMaxAge = Duration.zero
 
-        enum RecursorStrategy: String, Sendable { case sequential, random }
+        enum RecursorStrategy: String, Sendable {
+            case sequential, random
+        }
 
         /// The fields of the SOA record, in seconds.
         struct SOA: Sendable, Equatable, ConfigurationPart {
@@ -35,20 +37,28 @@ extension AgentConfiguration {
             var minTTL = 0
 
             static let keys: [ConfigurationKey<Self>] = [
-                .uint("refresh", \.refresh), .uint("retry", \.retry), .uint("expire", \.expire),
+                .uint("refresh", \.refresh),
+                .uint("retry", \.retry),
+                .uint("expire", \.expire),
                 .uint("min_ttl", \.minTTL),
             ]
         }
 
         static let keys: [ConfigurationKey<Self>] = [
             .custom("service_ttl", .stringMap, \.serviceTTL) { $1.readServiceTTLs($0) },
-            .bool("allow_stale", \.allowStale), .int("a_record_limit", \.aRecordLimit),
-            .bool("disable_compression", \.disableCompression), .bool("enable_truncate", \.enableTruncate),
-            .duration("max_stale", \.maxStale), .duration("node_ttl", \.nodeTTL), .bool("only_passing", \.onlyPassing),
+            .bool("allow_stale", \.allowStale),
+            .int("a_record_limit", \.aRecordLimit),
+            .bool("disable_compression", \.disableCompression),
+            .bool("enable_truncate", \.enableTruncate),
+            .duration("max_stale", \.maxStale),
+            .duration("node_ttl", \.nodeTTL),
+            .bool("only_passing", \.onlyPassing),
             .custom("recursor_strategy", .string, \.recursorStrategy) { $1.readRecursorStrategy($0) },
             .duration("recursor_timeout", \.recursorTimeout, as: "recursor_timeout"),
-            .int("udp_answer_limit", \.udpAnswerLimit), .bool("enable_additional_node_meta_txt", \.nodeMetaTXT),
-            .bool("use_cache", \.useCache), .duration("cache_max_age", \.cacheMaxAge),
+            .int("udp_answer_limit", \.udpAnswerLimit),
+            .bool("enable_additional_node_meta_txt", \.nodeMetaTXT),
+            .bool("use_cache", \.useCache),
+            .duration("cache_max_age", \.cacheMaxAge),
             .custom("soa", .record(Stanza(SOA.self)), \.soa) { $0.stanza("soa").read(into: &$1.soa) },
             .unread("prefer_namespace", .bool, .asInConsul),
         ]
@@ -71,7 +81,9 @@ extension AgentConfiguration {
     }
 
     static let dnsKeys: [ConfigurationKey<Self>] = [
-        .string("domain", \.dns.domain), .string("alt_domain", \.dns.alternateDomain),
-        .custom("recursors", .strings, \.dns.recursors), .table("dns_config", \.dns),
+        .string("domain", \.dns.domain),
+        .string("alt_domain", \.dns.alternateDomain),
+        .custom("recursors", .strings, \.dns.recursors),
+        .table("dns_config", \.dns),
     ]
 }

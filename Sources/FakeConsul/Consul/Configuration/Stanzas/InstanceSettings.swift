@@ -24,56 +24,94 @@ struct InstanceSettings: Sendable, Equatable {
 
     static let stanza = Stanza {
         [
-            Stanza.service.fields.filter { !["name", "id"].contains($0.name) }, .ints("count", "status"),
+            Stanza.service.fields.filter { !["name", "id"].contains($0.name) },
+            .ints("count", "status"),
             .strings("forward", "starts_in", "body", "delay"),
         ]
     }
 
     /// Returns the registration of one instance.
-    func registration(id: String, address: IPAddress, port: Int, tags: [String]?) throws(JSONError) -> ServiceDefinition
-    {
+    func registration(
+        id: String,
+        address: IPAddress,
+        port: Int,
+        tags: [String]?
+    ) throws(JSONError) -> ServiceDefinition {
         let text = definition.orderedJSON.replacing("{address}", with: address.description(port: port))
         var service = try ServiceDefinition(configured: JSONValue.reading(Array(text.utf8)) ?? .null)
-        (service.service.id, service.service.address, service.service.port) = (id, address.description, port)
-        if let tags { service.service.tags = tags }
+        service.service.id = id
+        service.service.address = address.description
+        service.service.port = port
+
+        if let tags {
+            service.service.tags = tags
+        }
+
         return service
     }
 }
 
 extension AgentConfiguration.Simulation {
     /// Reads the stanzas `instances`, and the numbers in `instance_counts`, such as `web=5,db=2`.
-    mutating func readInstances(_ root: StanzaReader, _ definitions: inout DefinitionReader) throws(FormatError) {
+    mutating func readInstances(
+        _ root: StanzaReader,
+        _ definitions: inout DefinitionReader
+    ) throws(FormatError) {
         let stanza = root.tree.table("simulation")
         var found: [InstanceSettings] = []
         for (name, tree) in stanza.recordMap("instances") {
             found.append(try InstanceSettings(name, tree, root.report, &definitions))
         }
+
         var counted: Set<String> = []
         for part in stanza.string("instance_counts")?.split(separator: ",") ?? [] {
             let sides = part.split(separator: "=", omittingEmptySubsequences: false).map { String($0) }
             guard sides.count == 2, !sides[0].isEmpty, let count = Int(sides[1]) else {
                 throw FormatError("instances: must name services with their numbers, such as web=5,db=2, not \(part)")
             }
+
             try refuse(
-                if: !counted.insert(sides[0]).inserted, "instances: \(sides[0]) has two numbers, so leave one out")
+                if: !counted.insert(sides[0]).inserted,
+                "instances: \(sides[0]) has two numbers, so leave one out"
+            )
+
             if !found.contains(where: { $0.service == sides[0] }) {
-                found.append(try InstanceSettings(sides[0], ConfigurationTree(), root.report, &definitions))
+                found.append(
+                    try InstanceSettings(
+                        sides[0],
+                        ConfigurationTree(),
+                        root.report,
+                        &definitions
+                    )
+                )
             }
-            for index in found.indices where found[index].service == sides[0] { found[index].count = count }
+
+            for index in found.indices where found[index].service == sides[0] {
+                found[index].count = count
+            }
         }
+
         for group in found {
             let most = InstanceSettings.mostInstances
             try refuse(
                 if: !(1...most).contains(group.count),
-                "instances \(GoQuote.quote(group.service)): count must be from 1 to \(most), not \(group.count)")
+                "instances \(GoQuote.quote(group.service)): count must be from 1 to \(most), not \(group.count)"
+            )
         }
+
         let total = found.reduce(0) { $0 + $1.count }
         for group in found where group.address != nil {
             try refuse(
                 if: group.port + group.spread > 65_535,
-                "instances \(GoQuote.quote(group.service)): there are not enough ports above \(group.port)")
+                "instances \(GoQuote.quote(group.service)): there are not enough ports above \(group.port)"
+            )
         }
-        try refuse(if: total > InstanceSettings.mostInstances, "instances: there can be at most 4000, not \(total)")
+
+        try refuse(
+            if: total > InstanceSettings.mostInstances,
+            "instances: there can be at most 4000, not \(total)"
+        )
+
         instances = found
     }
 }
@@ -85,12 +123,16 @@ extension AgentConfiguration {
         let agents =
             datacenter.map { own in (0..<own.servers).map { "s\($0 + 1)" } + (0..<own.clients).map { "c\($0 + 1)" } }
             ?? [identity.nodeName]
+
         for group in simulation.instances {
             let parts = group.service.split(separator: "-")
-            let isInstance = simulation.instances.contains { $0.service == parts.dropLast().joined(separator: "-") }
+            let isInstance = simulation.instances.contains {
+                $0.service == parts.dropLast().joined(separator: "-")
+            }
             let owner =
                 agents.contains(group.service)
                 ? "an agent" : isInstance && Int(parts.last ?? "") != nil ? "an instance" : nil
+
             if let owner {
                 let name = GoQuote.quote(group.service)
                 throw FormatError("instances \(name): \(owner) has this name, so choose another one")
@@ -108,7 +150,9 @@ extension InstanceSettings {
     }
 
     fileprivate init(
-        _ service: String, _ tree: ConfigurationTree, _ report: ConfigurationReport,
+        _ service: String,
+        _ tree: ConfigurationTree,
+        _ report: ConfigurationReport,
         _ definitions: inout DefinitionReader
     ) throws(FormatError) {
         self.service = service
@@ -124,17 +168,33 @@ extension InstanceSettings {
         let isTaken = Selector.words.contains { $0.word == service }
         try refuse(if: isTaken, name + "the name means other agents, so choose another one")
         try refuse(if: !(1...65_535).contains(port), name + "port must be from 1 to 65535, not \(port)")
-        try refuse(if: !(200...599).contains(status), name + "status must be from 200 to 599, not \(status)")
-        try refuse(if: startsIn < .zero || delay < .zero, name + "starts_in and delay must not be below 0s")
+        try refuse(
+            if: !(200...599).contains(status),
+            name + "status must be from 200 to 599, not \(status)"
+        )
+
+        try refuse(
+            if: startsIn < .zero || delay < .zero,
+            name + "starts_in and delay must not be below 0s"
+        )
+
         if let text = tree.string("address") {
             address = IPAddress(text)
-            try refuse(if: address == nil, name + "address must be an IP address, not \(GoQuote.quote(text))")
+            try refuse(
+                if: address == nil,
+                name + "address must be an IP address, not \(GoQuote.quote(text))"
+            )
         }
+
         if !forward.isEmpty {
             let parts = forward.split(separator: ":", omittingEmptySubsequences: false)
             let isFine = parts.count == 2 && UInt16(parts[1]) ?? 0 > 0
-            try refuse(if: !isFine, name + "forward must be host:port, such as 127.0.0.1:9000, not \(forward)")
+            try refuse(
+                if: !isFine,
+                name + "forward must be host:port, such as 127.0.0.1:9000, not \(forward)"
+            )
         }
+
         definition = definitions.service(completed(tree))
     }
 
@@ -144,16 +204,24 @@ extension InstanceSettings {
         for key in ["count", "status", "forward", "body", "starts_in", "delay", "address", "port"] {
             service[key] = nil
         }
+
         service["name"] = .string(self.service)
-        if !tree.records("checks").isEmpty { return service }
+        if !tree.records("checks").isEmpty {
+            return service
+        }
+
         var check = tree.record("check") ?? ConfigurationTree()
         let kinds = [
             "http", "tcp", "udp", "grpc", "h2ping", "ttl", "args", "alias_service", "alias_node", "os_service",
         ]
+
         if !kinds.contains(where: check.has) {
             check[forward.isEmpty ? "http" : "tcp"] = .string(forward.isEmpty ? "http://{address}/health" : "{address}")
         }
-        if !check.has("interval"), !check.has("ttl") { check["interval"] = .string("10s") }
+        if !check.has("interval"), !check.has("ttl") {
+            check["interval"] = .string("10s")
+        }
+
         service["check"] = .record(check)
         return service
     }

@@ -24,33 +24,46 @@ extension AgentConfiguration {
             nodeName = (nodeName.isEmpty ? hostName : nodeName).trimmingWhitespace()
             primaryDatacenter = tree.string("primary_datacenter")?.lowercased() ?? ""
             setsPrimaryDatacenter = !primaryDatacenter.isEmpty
-            if primaryDatacenter.isEmpty { primaryDatacenter = datacenter }
+
+            if primaryDatacenter.isEmpty {
+                primaryDatacenter = datacenter
+            }
+
             hasSegments = !(tree.string("segment") ?? "").isEmpty || !tree.records("segments").isEmpty
         }
     }
 
     // swift-format-ignore
     static let identityKeys: [ConfigurationKey<Self>] = [
-        .string("node_name", \.identity.nodeName),
-        .custom("node_id", .string, \.identity.nodeID) {
-            $1.identity.nodeID = $0.tree.string("node_id")?.lowercased() ?? ""
-        },
-        .map("node_meta", \.identity.nodeMeta),
-        .custom("datacenter", .string, \.identity.datacenter) {
-            $1.identity.datacenter = $0.tree.string("datacenter")?.lowercased() ?? ""
-        },
-        .custom("primary_datacenter", .string, \.identity.primaryDatacenter),
-        .string("data_dir", \.identity.dataDirectory), .string("pid_file", \.identity.pidFile),
-        .bool("disable_host_node_id", \.identity.disableHostNodeID),
-        .strings("experiments", \.identity.experiments, .noGRPC),
-        .custom("locality", .record(Stanza { [.strings("region", "zone")] }), \.identity.locality) { root, settings in
+.string("node_name", \.identity.nodeName),
+.custom("node_id", .string, \.identity.nodeID) {
+$1.identity.nodeID = $0.tree.string("node_id")?.lowercased() ?? ""
+},
+.map("node_meta", \.identity.nodeMeta),
+.custom("datacenter", .string, \.identity.datacenter) {
+$1.identity.datacenter = $0.tree.string("datacenter")?.lowercased() ?? ""
+},
+.custom("primary_datacenter", .string, \.identity.primaryDatacenter),
+.string("data_dir", \.identity.dataDirectory),
+.string("pid_file", \.identity.pidFile),
+.bool("disable_host_node_id", \.identity.disableHostNodeID),
+.strings("experiments", \.identity.experiments, .noGRPC),
+.custom(
+"locality",
+.record(Stanza { [.strings("region", "zone")] }),
+\.identity.locality
+) { root, settings in
             let tree = root.tree.table("locality")
-            settings.identity.locality = Locality(region: tree.string("region") ?? "", zone: tree.string("zone") ?? "")
+            settings.identity.locality = Locality(
+region: tree.string("region") ?? "",
+zone: tree.string("zone") ?? ""
+)
         },
-        .unread("read_replica", .bool, .asInConsul, aliases: "non_voting_server"),
-        .custom("segment", .string, \.identity.hasSegments),
-        .custom("segments", .records(.segment), \.identity.hasSegments), .unread("partition", .string, .asInConsul),
-    ]
+.unread("read_replica", .bool, .asInConsul, aliases: "non_voting_server"),
+.custom("segment", .string, \.identity.hasSegments),
+.custom("segments", .records(.segment), \.identity.hasSegments),
+.unread("partition", .string, .asInConsul),
+]
 
     struct Join: Sendable, Equatable {
         var lan: [String] = []
@@ -72,6 +85,7 @@ extension AgentConfiguration {
 
         private func networks(_ root: StanzaReader, _ key: String) throws(FormatError) -> [IPNetwork]? {
             guard let texts = root.tree.strings(key) else { return nil }
+
             var refused: [String] = []
             var networks: [IPNetwork] = []
             for text in texts {
@@ -81,6 +95,7 @@ extension AgentConfiguration {
                     refused.append("invalid cidr: \(text)")
                 }
             }
+
             try refuse(if: !refused.isEmpty, "\(key): " + GoMultiError.text(refused))
             return networks
         }
@@ -88,9 +103,12 @@ extension AgentConfiguration {
 
     /// The addresses can be templates, which the loader expands.
     static let joinKeys: [ConfigurationKey<Self>] = [
-        .custom("retry_join", .strings, \.join.lan), .custom("retry_join_wan", .strings, \.join.wan),
-        .duration("retry_interval", \.join.lanInterval), .duration("retry_interval_wan", \.join.wanInterval),
-        .int("retry_max", \.join.lanMaxAttempts), .int("retry_max_wan", \.join.wanMaxAttempts),
+        .custom("retry_join", .strings, \.join.lan),
+        .custom("retry_join_wan", .strings, \.join.wan),
+        .duration("retry_interval", \.join.lanInterval),
+        .duration("retry_interval_wan", \.join.wanInterval),
+        .int("retry_max", \.join.lanMaxAttempts),
+        .int("retry_max_wan", \.join.wanMaxAttempts),
         .bool("rejoin_after_leave", \.join.rejoinAfterLeave),
         .custom("serf_lan_allowed_cidrs", .strings, \.join.lanAllowed),
         .custom("serf_wan_allowed_cidrs", .strings, \.join.wanAllowed),
@@ -109,7 +127,8 @@ extension AgentConfiguration {
     }
 
     static let leaveKeys: [ConfigurationKey<Self>] = [
-        .bool("leave_on_terminate", \.leave.onTerminate), .bool("skip_leave_on_interrupt", \.leave.skipOnInterrupt),
+        .bool("leave_on_terminate", \.leave.onTerminate),
+        .bool("skip_leave_on_interrupt", \.leave.skipOnInterrupt),
         .duration("advertise_reconnect_timeout", \.leave.advertisedReconnectTimeout),
         .duration("reconnect_timeout", \.leave.reconnectTimeoutLAN),
         .duration("reconnect_timeout_wan", \.leave.reconnectTimeoutWAN),
@@ -125,15 +144,27 @@ extension AgentConfiguration {
         var retransmitMultiplier = 4
 
         static let wan = Self(
-            gossipInterval: .milliseconds(500), probeInterval: .seconds(5), probeTimeout: .seconds(3),
-            suspicionMultiplier: 6)
+            gossipInterval: .milliseconds(500),
+            probeInterval: .seconds(5),
+            probeTimeout: .seconds(3),
+            suspicionMultiplier: 6
+        )
 
         static let keys: [ConfigurationKey<Self>] = [
-            .int("gossip_nodes", \.gossipNodes), .duration("gossip_interval", \.gossipInterval),
+            .int("gossip_nodes", \.gossipNodes),
+            .duration("gossip_interval", \.gossipInterval),
             .duration("probe_interval", \.probeInterval),
-            .duration("probe_timeout", \.probeTimeout, .needless("A failed probe takes the whole `probe_interval`")),
+            .duration(
+                "probe_timeout",
+                \.probeTimeout,
+                .needless("A failed probe takes the whole `probe_interval`")
+            ),
             .int("suspicion_mult", \.suspicionMultiplier),
-            .int("retransmit_mult", \.retransmitMultiplier, .needless("Every piece of gossip arrives in the end")),
+            .int(
+                "retransmit_mult",
+                \.retransmitMultiplier,
+                .needless("Every piece of gossip arrives in the end")
+            ),
         ]
     }
 }
@@ -150,12 +181,18 @@ extension String {
         let scalars = unicodeScalars
         guard let first = scalars.firstIndex(where: { !$0.properties.isWhitespace }),
             let last = scalars.lastIndex(where: { !$0.properties.isWhitespace })
-        else { return "" }
+        else {
+            return ""
+        }
+
         return String(scalars[first...last])
     }
 }
 
 extension AgentConfiguration.Leave {
     /// Servers stay members of the cluster when they stop.
-    init(isServer: Bool) { (onTerminate, skipOnInterrupt) = (!isServer, isServer) }
+    init(isServer: Bool) {
+        onTerminate = !isServer
+        skipOnInterrupt = isServer
+    }
 }

@@ -17,19 +17,28 @@ extension AgentConfiguration {
         var federationInterval = Duration.zero
 
         static let keys: [ConfigurationKey<Self>] = [
-            .bool("enabled", \.isEnabled), .string("ca_provider", \.caProvider),
+            .bool("enabled", \.isEnabled),
+            .string("ca_provider", \.caProvider),
             .bool("enable_mesh_gateway_wan_federation", \.meshGatewayWANFederation, .noGateways),
-            .custom("ca_config", .object, \.caConfig) { $1.caConfig = renamed($0.tree.object("ca_config") ?? []) },
+            .custom("ca_config", .object, \.caConfig) {
+                $1.caConfig = renamed($0.tree.object("ca_config") ?? [])
+            },
             .unread("test_ca_leaf_root_change_spread", .string, .asInConsul),
             .string("virtual_ip_cidr_v4", \.virtualRangeV4).since(.virtualRanges),
-            .string("virtual_ip_cidr_v6", \.virtualRangeV6, .missing("Virtual addresses are always IPv4")).since(
-                .virtualRanges),
+            .string(
+                "virtual_ip_cidr_v6",
+                \.virtualRangeV6,
+                .missing("Virtual addresses are always IPv4")
+            ).since(.virtualRanges),
         ]
 
         func checkVirtualRanges() throws(FormatError) {
             for (version, bits, text) in [(4, 32, virtualRangeV4), (6, 128, virtualRangeV6)] where !text.isEmpty {
                 let refusal = "invalid virtual_ip_cidr_v\(version): "
-                guard let range = IPNetwork(text) else { throw FormatError(refusal + "invalid CIDR address: \(text)") }
+                guard let range = IPNetwork(text) else {
+                    throw FormatError(refusal + "invalid CIDR address: \(text)")
+                }
+
                 let subject = refusal + "cidr \(GoQuote.quote(text)) must "
                 // Consul names the number of bits in place of the version.
                 try refuse(if: range.isV4 != (version == 4), subject + "be IPv\(bits)")
@@ -40,29 +49,40 @@ extension AgentConfiguration {
         func checkFederation() throws(FormatError) {
             try refuse(
                 if: meshGatewayWANFederation && !isEnabled,
-                "'connect.enable_mesh_gateway_wan_federation=true' requires 'connect.enabled=true'")
+                "'connect.enable_mesh_gateway_wan_federation=true' requires 'connect.enabled=true'"
+            )
         }
 
         func checkProvider() throws(FormatError) {
             if !["", "consul", "vault", "aws-pca"].contains(caProvider) {
                 throw FormatError("\(caProvider) is not a valid CA provider")
             }
+
             if isEnabled, let id = caConfig.last(where: { $0.name == "cluster_id" })?.value {
                 guard case .string(let text) = id else {
                     throw FormatError("cluster_id was supplied but was not a string")
                 }
-                try refuse(if: !UUIDText.isValid(text), "cluster_id was supplied but was not a valid UUID")
+
+                try refuse(
+                    if: !UUIDText.isValid(text),
+                    "cluster_id was supplied but was not a valid UUID"
+                )
             }
+
             let config = JSONValue.canonicalObject(caConfig)
             switch caProvider {
-            case "": break
-            case "consul": _ = try CAProviderSettings.forConsul(config)
-            default: try CAProviderSettings.forForeignProvider(CAConfiguration(provider: caProvider, config: config))
+            case "":
+                break
+            case "consul":
+                _ = try CAProviderSettings.forConsul(config)
+            default:
+                try CAProviderSettings.forForeignProvider(CAConfiguration(provider: caProvider, config: config))
             }
         }
 
-        private static func renamed(_ members: [(name: String, value: JSONValue)]) -> [(name: String, value: JSONValue)]
-        {
+        private static func renamed(
+            _ members: [(name: String, value: JSONValue)]
+        ) -> [(name: String, value: JSONValue)] {
             let names = BuiltInFile.lines(of: "ca-settings.txt")
             return members.map { member in
                 let name = names.first { $0.name == member.name.lowercased() }?.text
@@ -82,14 +102,20 @@ extension AgentConfiguration {
 
         func check(_ release: ConsulRelease) throws(FormatError) {
             for (index, document) in bootstrap.enumerated() {
-                _ = try attempt(ConfigEntry.bootstrap(document, release), failure: "config_entries.bootstrap[\(index)]")
+                _ = try attempt(
+                    ConfigEntry.bootstrap(document, release),
+                    failure: "config_entries.bootstrap[\(index)]"
+                )
             }
         }
     }
 
     static let meshKeys: [ConfigurationKey<Self>] = [
         .string("default_intention_policy", \.connect.defaultIntentionPolicy).since(.intentionPolicy),
-        .duration("federation_state_anti_entropy_sync_interval", \.connect.federationInterval).since(.federationPause),
+        .duration(
+            "federation_state_anti_entropy_sync_interval",
+            \.connect.federationInterval
+        ).since(.federationPause),
         .custom("primary_gateways", .strings, \.server.primaryGateways, .noGateways),
         .duration("primary_gateways_interval", \.server.primaryGatewaysInterval, .noGateways),
     ]
@@ -105,9 +131,11 @@ extension AgentConfiguration {
         var ipSANs: [IPAddress] = []
 
         static let keys: [ConfigurationKey<Self>] = [
-            .bool("enabled", \.isEnabled), .string("intro_token", \.introToken, .onlyCertificates),
+            .bool("enabled", \.isEnabled),
+            .string("intro_token", \.introToken, .onlyCertificates),
             .string("intro_token_file", \.introTokenFile, .onlyCertificates),
-            .strings("server_addresses", \.serverAddresses, .onlyCertificates), .strings("dns_sans", \.dnsSANs),
+            .strings("server_addresses", \.serverAddresses, .onlyCertificates),
+            .strings("dns_sans", \.dnsSANs),
             .custom("ip_sans", .strings, \.ipSANs),
             .custom("authorization", .table(.authorization), \.authorizerEnabled, .onlyCertificates) {
                 $0.stanza("authorization").read("enabled", into: &$1.authorizerEnabled)
@@ -120,10 +148,13 @@ extension AgentConfiguration {
                 if !introToken.isEmpty {
                     stanza.report.warn(
                         "Both auto_config.intro_token and the CONSUL_INTRO_TOKEN environment variable are set. "
-                            + "Using the value from the environment variable")
+                            + "Using the value from the environment variable"
+                    )
                 }
+
                 introToken = environmentToken
             }
+
             ipSANs = parseAddresses(stanza, "ip_sans", named: "auto_config.ip_sans")
         }
     }
@@ -136,7 +167,9 @@ extension AgentConfiguration {
         var ipSAN: [IPAddress] = []
 
         static let keys: [ConfigurationKey<Self>] = [
-            .bool("tls", \.tls), .bool("allow_tls", \.allowTLS), .strings("dns_san", \.dnsSAN),
+            .bool("tls", \.tls),
+            .bool("allow_tls", \.allowTLS),
+            .strings("dns_san", \.dnsSAN),
             .custom("ip_san", .strings, \.ipSAN) {
                 $1.ipSAN = parseAddresses($0, "ip_san", named: "AutoEncrypt.IPSAN")
             },
@@ -144,23 +177,41 @@ extension AgentConfiguration {
     }
 }
 
-extension Unread { fileprivate static let noGateways = missing("There are no mesh gateways") }
+extension Unread {
+    fileprivate static let noGateways = missing("There are no mesh gateways")
+}
 
 extension Unread {
     fileprivate static let onlyCertificates = missing(
-        "`auto_config` only provides a certificate. Servers neither check the intro token nor send settings")
+        "`auto_config` only provides a certificate. Servers neither check the intro token nor send settings"
+    )
 }
 
 extension Stanza {
-    fileprivate static let authorization = Stanza { [.bools("enabled"), .table("static", .autoConfigAuthorizer)] }
+    fileprivate static let authorization = Stanza {
+        [.bools("enabled"), .table("static", .autoConfigAuthorizer)]
+    }
 
     fileprivate static let autoConfigAuthorizer = Stanza {
         [
-            .lists("claim_assertions", "jwt_supported_algs", "bound_audiences", "jwt_validation_pub_keys"),
-            .bools("allow_reuse"), .maps("claim_mappings", "list_claim_mappings"),
+            .lists(
+                "claim_assertions",
+                "jwt_supported_algs",
+                "bound_audiences",
+                "jwt_validation_pub_keys"
+            ),
+            .bools("allow_reuse"),
+            .maps("claim_mappings", "list_claim_mappings"),
             .strings(
-                "oidc_discovery_url", "oidc_discovery_ca_cert", "jwks_url", "jwks_ca_cert", "bound_issuer",
-                "expiration_leeway", "not_before_leeway", "clock_skew_leeway"),
+                "oidc_discovery_url",
+                "oidc_discovery_ca_cert",
+                "jwks_url",
+                "jwks_ca_cert",
+                "bound_issuer",
+                "expiration_leeway",
+                "not_before_leeway",
+                "clock_skew_leeway"
+            ),
         ]
     }
 }
@@ -168,7 +219,9 @@ extension Stanza {
 private func parseAddresses(_ stanza: StanzaReader, _ key: String, named name: String) -> [IPAddress] {
     (stanza.tree.strings(key) ?? []).compactMap { text in
         let address = IPAddress(text)
-        if address == nil { stanza.report.warn("Cannot parse ip \(GoQuote.quote(text)) from \(name)") }
+        if address == nil {
+            stanza.report.warn("Cannot parse ip \(GoQuote.quote(text)) from \(name)")
+        }
         return address
     }
 }

@@ -23,10 +23,16 @@ extension AgentConfiguration {
         var disableKVKeyValidation = false
 
         static let keys: [ConfigurationKey<Self>] = [
-            .strings("block_endpoints", \.blockEndpoints), .map("response_headers", \.responseHeaders),
-            .bool("use_cache", \.useCache), .int("max_header_bytes", \.maxHeaderBytes),
+            .strings("block_endpoints", \.blockEndpoints),
+            .map("response_headers", \.responseHeaders),
+            .bool("use_cache", \.useCache),
+            .int("max_header_bytes", \.maxHeaderBytes),
             .duration("read_timeout", \.readTimeout, atLeast: .seconds(1)).since(.readTimeouts),
-            .duration("read_header_timeout", \.readHeaderTimeout, atLeast: .seconds(1)).since(.readTimeouts),
+            .duration(
+                "read_header_timeout",
+                \.readHeaderTimeout,
+                atLeast: .seconds(1)
+            ).since(.readTimeouts),
             .duration("write_timeout", \.writeTimeout, atLeast: .seconds(1)).since(.writeTimeout),
             .duration("idle_timeout", \.idleTimeout, atLeast: .seconds(10)).since(.readTimeouts),
             .custom("allow_write_http_from", .strings, \.allowWriteFrom) { stanza, http in
@@ -42,7 +48,8 @@ extension AgentConfiguration {
     }
 
     static let httpKeys: [ConfigurationKey<Self>] = [
-        .table("http_config", \.http), .bool("disable_http_unprintable_char_filter", \.http.disableUnprintableFilter),
+        .table("http_config", \.http),
+        .bool("disable_http_unprintable_char_filter", \.http.disableUnprintableFilter),
         .bool("disable_kv_key_validation", \.http.disableKVKeyValidation).since(.keyChecks),
     ]
 
@@ -68,14 +75,17 @@ extension AgentConfiguration {
 
             // swift-format-ignore
             static let keys: [ConfigurationKey<Self>] = [
-                .custom("mode", .string, \.mode) { stanza, requests in
+.custom("mode", .string, \.mode) { stanza, requests in
                     guard let mode = stanza.tree.string("mode"), !mode.isEmpty else { return }
                     requests.mode = mode
-                    if ["disabled", "permissive", "enforcing"].contains(mode) { return }
+                    if ["disabled", "permissive", "enforcing"].contains(mode) {
+return
+}
                     stanza.report.fail("limits.request_limits.mode: invalid mode: \(GoQuote.quote(mode))")
                 },
-                .rate("read_rate", \.readRate), .rate("write_rate", \.writeRate),
-            ]
+.rate("read_rate", \.readRate),
+.rate("write_rate", \.writeRate),
+]
         }
 
         static let keys: [ConfigurationKey<Self>] = [
@@ -83,10 +93,12 @@ extension AgentConfiguration {
             .uint("http_max_request_body_size", \.httpMaxRequestBodySize).since(.bodyLimit),
             .duration("https_handshake_timeout", \.httpsHandshakeTimeout),
             .duration("rpc_handshake_timeout", \.rpcHandshakeTimeout),
-            .duration("rpc_client_timeout", \.rpcClientTimeout), .rate("rpc_rate", \.rpcRate),
+            .duration("rpc_client_timeout", \.rpcClientTimeout),
+            .rate("rpc_rate", \.rpcRate),
             .int("rpc_max_burst", \.rpcMaxBurst),
             .int("rpc_max_conns_per_client", \.rpcMaxConnectionsPerClient, .noSockets),
-            .uint("kv_max_value_size", \.kvMaxValueSize), .uint("txn_max_req_len", \.txnMaxRequestLength),
+            .uint("kv_max_value_size", \.kvMaxValueSize),
+            .uint("txn_max_req_len", \.txnMaxRequestLength),
             .table("request_limits", \.requests),
             .unread("grpc_max_conns_per_client", .int, .noGRPC).since(.connectionLimit),
             // No version of Consul has this key, but deployment guides do. Their configurations should work here.
@@ -104,7 +116,8 @@ extension AgentConfiguration {
 
     static let queryKeys: [ConfigurationKey<Self>] = [
         .duration("default_query_time", \.queries.defaultTime),
-        .duration("discovery_max_stale", \.queries.discoveryMaxStale), .duration("max_query_time", \.queries.maxTime),
+        .duration("discovery_max_stale", \.queries.discoveryMaxStale),
+        .duration("max_query_time", \.queries.maxTime),
     ]
 
     /// `cache`: the rate limit at which the agent's cache fetches a single entry from the servers.
@@ -113,13 +126,16 @@ extension AgentConfiguration {
         var entryFetchMaxBurst = 2
 
         static let keys: [ConfigurationKey<Self>] = [
-            .rate("entry_fetch_rate", \.entryFetchRate), .int("entry_fetch_max_burst", \.entryFetchMaxBurst),
+            .rate("entry_fetch_rate", \.entryFetchRate),
+            .int("entry_fetch_max_burst", \.entryFetchMaxBurst),
         ]
 
         func check() throws(FormatError) {
             try refuse(
                 if: entryFetchMaxBurst <= 0,
-                "cache.entry_fetch_max_burst must be strictly positive, was: \(entryFetchMaxBurst)")
+                "cache.entry_fetch_max_burst must be strictly positive, was: \(entryFetchMaxBurst)"
+            )
+
             if case .perSecond(let rate) = entryFetchRate, rate <= 0 {
                 throw FormatError("cache.entry_fetch_rate must be strictly positive, was: \(GoFloat.format(rate))")
             }

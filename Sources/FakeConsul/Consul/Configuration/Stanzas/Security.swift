@@ -16,11 +16,16 @@ extension AgentConfiguration {
         var tokens = AgentTokens()
 
         static let keys: [ConfigurationKey<Self>] = [
-            .bool("enabled", \.isEnabled), .duration("policy_ttl", \.policyTTL), .duration("token_ttl", \.tokenTTL),
-            .duration("role_ttl", \.roleTTL), .string("down_policy", \.downPolicy),
-            .string("default_policy", \.defaultPolicy), .bool("enable_key_list_policy", \.enableKeyListPolicy),
+            .bool("enabled", \.isEnabled),
+            .duration("policy_ttl", \.policyTTL),
+            .duration("token_ttl", \.tokenTTL),
+            .duration("role_ttl", \.roleTTL),
+            .string("down_policy", \.downPolicy),
+            .string("default_policy", \.defaultPolicy),
+            .bool("enable_key_list_policy", \.enableKeyListPolicy),
             .bool("enable_token_replication", \.enableTokenReplication),
-            .bool("enable_token_persistence", \.enableTokenPersistence), .table("tokens", \.tokens),
+            .bool("enable_token_persistence", \.enableTokenPersistence),
+            .table("tokens", \.tokens),
             .unread("msp_disable_bootstrap", .bool, .asInConsul),
         ]
     }
@@ -42,7 +47,8 @@ extension AgentConfiguration {
         }
 
         static let keys: [ConfigurationKey<Self>] = [
-            .bool("enabled", \.isEnabled), .unread("rpc_enabled", .bool, .asInConsul),
+            .bool("enabled", \.isEnabled),
+            .unread("rpc_enabled", .bool, .asInConsul),
             .custom("sink", .recordMap(Stanza(Sink.self)), \.sinks) { $1.readSinks($0) },
             // No version of Consul has this key, but deployment guides do. Their configurations should work here.
             .custom("file_path", .string, \.sinks) { stanza, audit in
@@ -54,7 +60,9 @@ extension AgentConfiguration {
         private mutating func readSinks(_ stanza: StanzaReader) {
             for (name, tree) in stanza.tree.recordMap("sink") {
                 let reader = StanzaReader(tree, prefix: "audit.sink[\(name)].", report: stanza.report)
-                if let sink = Sink(name: name, reading: reader) { sinks.append(sink) }
+                if let sink = Sink(name: name, reading: reader) {
+                    sinks.append(sink)
+                }
             }
         }
     }
@@ -105,18 +113,26 @@ extension AgentConfiguration {
         ]
 
         mutating func read(_ stanza: StanzaReader, _ release: ConsulRelease) throws(FormatError) {
-            let (defaults, internalRPC) = (stanza.tree.table("defaults"), stanza.tree.table("internal_rpc"))
-            let (https, grpc) = (stanza.tree.table("https"), stanza.tree.table("grpc"))
-            try refuse(if: grpc.has("verify_outgoing"), "verify_outgoing is not valid in the tls.grpc stanza")
+            let defaults = stanza.tree.table("defaults")
+            let internalRPC = stanza.tree.table("internal_rpc")
+            let https = stanza.tree.table("https")
+            let grpc = stanza.tree.table("grpc")
+            try refuse(
+                if: grpc.has("verify_outgoing"),
+                "verify_outgoing is not valid in the tls.grpc stanza"
+            )
+
             let hasDefault = release.has(.defaultsVerifyServerHostname)
             let others = hasDefault ? [grpc, https] : [defaults, grpc, https]
             if others.contains(where: { $0.has("verify_server_hostname") }) {
                 let stanzas = hasDefault ? "tls.defaults and tls.internal_rpc stanzas" : "tls.internal_rpc stanza"
                 throw FormatError("verify_server_hostname is only valid in the \(stanzas)")
             }
+
             if [defaults, https, internalRPC].contains(where: { $0.has("use_auto_cert") }) {
                 throw FormatError("use_auto_cert is only valid in the tls.grpc stanza")
             }
+
             let inherited = Listener(reading: stanza.stanza("defaults"), inheriting: Listener())
             self.internalRPC = Listener(reading: stanza.stanza("internal_rpc"), inheriting: inherited)
             self.internalRPC.verifyOutgoing = self.internalRPC.verifyOutgoing || self.internalRPC.verifyServerHostname
@@ -153,37 +169,56 @@ struct AgentTokens: Sendable, Equatable, ConfigurationPart {
     }
 
     static let keys: [ConfigurationKey<Self>] = [
-        .string("initial_management", \.initialManagement), .string("agent_recovery", \.agentRecovery),
-        .string("replication", \.replication), .string("default", \.user), .string("agent", \.agent),
+        .string("initial_management", \.initialManagement),
+        .string("agent_recovery", \.agentRecovery),
+        .string("replication", \.replication),
+        .string("default", \.user),
+        .string("agent", \.agent),
         .string("config_file_service_registration", \.configFileRegistration),
-        .string("dns", \.forDNS).since(.dnsToken), .unread("master", .string, .renamed),
+        .string("dns", \.forDNS).since(.dnsToken),
+        .unread("master", .string, .renamed),
         .unread("agent_master", .string, .renamed),
-        .unread("managed_service_provider", .records(Stanza { [.strings("accessor_id", "secret_id")] }), .asInConsul),
+        .unread(
+            "managed_service_provider",
+            .records(Stanza { [.strings("accessor_id", "secret_id")] }),
+            .asInConsul
+        ),
     ]
 }
 
 extension AgentConfiguration.Audit.Sink: ConfigurationPart {
     // swift-format-ignore
     static let keys: [ConfigurationKey<Self>] = [
-        .string("path", \.path), .int("rotate_bytes", \.rotateBytes), .duration("rotate_duration", \.rotateDuration),
-        .int("rotate_max_files", \.rotateMaxFiles),
-        .custom("mode", .string, \.mode) { stanza, sink in
-            guard let mode = stanza.tree.string("mode").flatMap({ Int($0, radix: 8) }), (0...0o777).contains(mode)
-            else { return }
+.string("path", \.path),
+.int("rotate_bytes", \.rotateBytes),
+.duration("rotate_duration", \.rotateDuration),
+.int("rotate_max_files", \.rotateMaxFiles),
+.custom("mode", .string, \.mode) { stanza, sink in
+            guard let mode = stanza.tree.string("mode").flatMap({ Int($0, radix: 8) }),
+(0...0o777).contains(mode) else {
+return
+}
             sink.mode = mode
         },
-        .custom("type", .string, \.path), .custom("format", .string, \.path),
-        .unread("delivery_guarantee", .string, .needless("Events are always written as well as possible")),
-    ]
+.custom("type", .string, \.path),
+.custom("format", .string, \.path),
+.unread("delivery_guarantee", .string, .needless("Events are always written as well as possible")),
+]
 
     /// Returns nil, with a warning, if the sink is not supported.
     fileprivate init?(name: String, reading stanza: StanzaReader) {
         self.name = name
         stanza.read(into: &self)
-        let (type, format) = (stanza.tree.string("type") ?? "file", stanza.tree.string("format") ?? "json")
-        if type == "file" && format == "json" && !path.isEmpty { return }
+        let type = stanza.tree.string("type") ?? "file"
+        let format = stanza.tree.string("format") ?? "json"
+
+        if type == "file" && format == "json" && !path.isEmpty {
+            return
+        }
+
         stanza.report.warn(
-            "audit.sink \(GoQuote.quote(name)) is left out: it needs type \"file\", format \"json\" and a path")
+            "audit.sink \(GoQuote.quote(name)) is left out: it needs type \"file\", format \"json\" and a path"
+        )
         return nil
     }
 }
@@ -194,10 +229,15 @@ extension Unread {
 
 extension AgentConfiguration.TLS.Listener: ConfigurationPart {
     static let keys: [ConfigurationKey<Self>] = [
-        .string("ca_file", \.caFile), .string("ca_path", \.caPath), .string("cert_file", \.certFile),
-        .string("key_file", \.keyFile), .bool("verify_incoming", \.verifyIncoming),
-        .bool("verify_outgoing", \.verifyOutgoing), .bool("verify_server_hostname", \.verifyServerHostname, .noSockets),
-        .bool("use_auto_cert", \.useAutoCert, .noGRPC), .custom("tls_min_version", .string, \.minVersion),
+        .string("ca_file", \.caFile),
+        .string("ca_path", \.caPath),
+        .string("cert_file", \.certFile),
+        .string("key_file", \.keyFile),
+        .bool("verify_incoming", \.verifyIncoming),
+        .bool("verify_outgoing", \.verifyOutgoing),
+        .bool("verify_server_hostname", \.verifyServerHostname, .noSockets),
+        .bool("use_auto_cert", \.useAutoCert, .noGRPC),
+        .custom("tls_min_version", .string, \.minVersion),
         .custom("tls_cipher_suites", .string, \.cipherSuites),
     ]
 
@@ -212,17 +252,23 @@ extension AgentConfiguration.TLS.Listener: ConfigurationPart {
 
     private mutating func readVersion(_ stanza: StanzaReader) {
         guard let text = stanza.tree.string("tls_min_version") else { return }
+
         minVersion = text.isEmpty ? "TLS_AUTO" : text
         guard !Self.versions.contains(minVersion) else { return }
+
         stanza.report.fail(
             "\(stanza.prefix)tls_min_version: invalid TLS version: no matching TLS version found for \(text), "
-                + "please specify one of [\(Self.versions.joined(separator: ", "))]")
+                + "please specify one of [\(Self.versions.joined(separator: ", "))]"
+        )
     }
 
     private static var knownCipherSuites: [String] {
         ["ECDSA", "RSA"].flatMap { key in
             [
-                "CHACHA20_POLY1305_SHA256", "AES_128_CBC_SHA", "AES_128_GCM_SHA256", "AES_256_CBC_SHA",
+                "CHACHA20_POLY1305_SHA256",
+                "AES_128_CBC_SHA",
+                "AES_128_GCM_SHA256",
+                "AES_256_CBC_SHA",
                 "AES_256_GCM_SHA384",
             ].map { "TLS_ECDHE_\(key)_WITH_\($0)" }
         }
@@ -230,24 +276,32 @@ extension AgentConfiguration.TLS.Listener: ConfigurationPart {
 
     private mutating func readCipherSuites(_ stanza: StanzaReader) {
         guard let text = stanza.tree.string("tls_cipher_suites") else {
-            if minVersion == "TLSv1_3" { cipherSuites = [] }
+            if minVersion == "TLSv1_3" {
+                cipherSuites = []
+            }
             return
         }
+
         let name = stanza.prefix + "tls_cipher_suites"
         cipherSuites = []
         guard minVersion != "TLSv1_3" else {
             stanza.report.fail("\(name): TLS 1.3 cipher suites are not configurable")
             return
         }
+
         let suites = text.trimmingWhitespace().split(separator: ",", omittingEmptySubsequences: false).map(String.init)
-        if suites == [""] { return }
+        if suites == [""] {
+            return
+        }
+
         let unknown = suites.filter { !Self.knownCipherSuites.contains($0) }
         if unknown.isEmpty {
             cipherSuites = suites
         } else {
             stanza.report.fail(
                 "\(name): invalid TLS cipher suites: no matching Consul Agent TLS cipher suite found for "
-                    + unknown.joined(separator: ","))
+                    + unknown.joined(separator: ",")
+            )
         }
     }
 }

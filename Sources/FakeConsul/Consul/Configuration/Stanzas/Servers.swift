@@ -16,10 +16,17 @@ extension AgentConfiguration {
     }
 
     static let serverKeys: [ConfigurationKey<Self>] = [
-        .bool("server", \.server.isEnabled), .bool("bootstrap", \.server.bootstrap),
-        .int("bootstrap_expect", \.server.bootstrapExpect), .string("server_name", \.server.serverName),
+        .bool("server", \.server.isEnabled),
+        .bool("bootstrap", \.server.bootstrap),
+        .int("bootstrap_expect", \.server.bootstrapExpect),
+        .string("server_name", \.server.serverName),
         .duration("server_rejoin_age_max", \.server.rejoinAgeMax, atLeast: .seconds(6 * 3600)),
-        .custom("rpc", .table(Stanza { [.bools("enable_streaming")] }), \.server.enableStreaming, .alwaysStreams) {
+        .custom(
+            "rpc",
+            .table(Stanza { [.bools("enable_streaming")] }),
+            \.server.enableStreaming,
+            .alwaysStreams
+        ) {
             $0.stanza("rpc").read("enable_streaming", into: &$1.server.enableStreaming)
         },
         .custom("peering", .table(.peering), \.server.peeringEnabled) {
@@ -42,8 +49,10 @@ extension AgentConfiguration {
         static let keys: [ConfigurationKey<Self>] = [
             .bool("cleanup_dead_servers", \.cleanupDeadServers),
             .bool("disable_upgrade_migration", \.disableUpgradeMigration, .asInConsul),
-            .duration("last_contact_threshold", \.lastContactThreshold), .int("max_trailing_logs", \.maxTrailingLogs),
-            .uint("min_quorum", \.minQuorum), .string("redundancy_zone_tag", \.redundancyZoneTag, .asInConsul),
+            .duration("last_contact_threshold", \.lastContactThreshold),
+            .int("max_trailing_logs", \.maxTrailingLogs),
+            .uint("min_quorum", \.minQuorum),
+            .string("redundancy_zone_tag", \.redundancyZoneTag, .asInConsul),
             .duration("server_stabilization_time", \.serverStabilizationTime),
             .string("upgrade_version_tag", \.upgradeVersionTag, .asInConsul),
         ]
@@ -65,13 +74,16 @@ extension AgentConfiguration {
             .duration("grpc_keepalive_interval", \.grpcKeepaliveInterval, .noGRPC, atLeast: .seconds(1)),
             .duration("grpc_keepalive_timeout", \.grpcKeepaliveTimeout, .noGRPC, atLeast: .seconds(1)),
             .bool("enable_xds_load_balancing", \.enableXDSLoadBalancing, .noGRPC).since(.newSettings),
-            .duration("leave_drain_time", \.leaveDrainTime), .duration("rpc_hold_timeout", \.rpcHoldTimeout),
+            .duration("leave_drain_time", \.leaveDrainTime),
+            .duration("rpc_hold_timeout", \.rpcHoldTimeout),
         ]
 
         static let raftMultipliers = 1...10
 
         func check() throws(FormatError) {
-            if Self.raftMultipliers.contains(raftMultiplier) { return }
+            if Self.raftMultipliers.contains(raftMultiplier) {
+                return
+            }
             throw FormatError("performance.raft_multiplier cannot be \(raftMultiplier). Must be between 1 and 10")
         }
     }
@@ -97,13 +109,21 @@ extension AgentConfiguration {
             var walSegmentMegabytes = 64
 
             static let keys: [ConfigurationKey<Self>] = [
-                .string("backend", \.backend), .unread("disable_log_cache", .bool, .ownLogStore),
+                .string("backend", \.backend),
+                .unread("disable_log_cache", .bool, .ownLogStore),
                 .custom(
-                    "verification", .table(Stanza { [.bools("enabled"), .strings("interval")] }),
-                    \.verificationInterval, .ownLogStore
+                    "verification",
+                    .table(Stanza { [.bools("enabled"), .strings("interval")] }),
+                    \.verificationInterval,
+                    .ownLogStore
                 ) { $0.stanza("verification").read("interval", into: &$1.verificationInterval) },
                 .unread("boltdb", .table(Stanza { [.bools("no_freelist_sync")] }), .ownLogStore),
-                .custom("wal", .table(Stanza { [.ints("segment_size_mb")] }), \.walSegmentMegabytes, .ownLogStore) {
+                .custom(
+                    "wal",
+                    .table(Stanza { [.ints("segment_size_mb")] }),
+                    \.walSegmentMegabytes,
+                    .ownLogStore
+                ) {
                     $0.stanza("wal").read("segment_size_mb", into: &$1.walSegmentMegabytes)
                 },
             ]
@@ -111,15 +131,20 @@ extension AgentConfiguration {
     }
 
     static let raftKeys: [ConfigurationKey<Self>] = [
-        .int("protocol", \.raft.rpcProtocolVersion), .int("raft_protocol", \.raft.protocolVersion),
+        .int("protocol", \.raft.rpcProtocolVersion),
+        .int("raft_protocol", \.raft.protocolVersion),
         .int("raft_snapshot_threshold", \.raft.snapshotThreshold),
-        .duration("raft_snapshot_interval", \.raft.snapshotInterval), .int("raft_trailing_logs", \.raft.trailingLogs),
-        .table("raft_logstore", \.raft.logStore), .bool("raft_prevote_disabled", \.raft.disablePreVote).since(.preVote),
+        .duration("raft_snapshot_interval", \.raft.snapshotInterval),
+        .int("raft_trailing_logs", \.raft.trailingLogs),
+        .table("raft_logstore", \.raft.logStore),
+        .bool("raft_prevote_disabled", \.raft.disablePreVote).since(.preVote),
         .unread("raft_boltdb", .record(Stanza { [.bools("NoFreelistSync")] }), .renamed),
     ]
 }
 
-extension Unread { fileprivate static let alwaysStreams = needless("Servers always stream, as they do by default") }
+extension Unread {
+    fileprivate static let alwaysStreams = needless("Servers always stream, as they do by default")
+}
 
 extension Stanza {
     /// `test_allow_peer_registrations` is for Consul's own tests.
@@ -128,5 +153,6 @@ extension Stanza {
 
 extension Unread {
     fileprivate static let ownLogStore = missing(
-        "Data directories have [a format of our own](clusters.md#data-directories)")
+        "Data directories have [a format of our own](clusters.md#data-directories)"
+    )
 }

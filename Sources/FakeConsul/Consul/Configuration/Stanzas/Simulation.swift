@@ -36,41 +36,56 @@ extension AgentConfiguration {
 
         // swift-format-ignore
         static let keys: [ConfigurationKey<Self>] = [
-            .string("ready_file", \.readyFile),
-            .string("token", \.token), .string("record", \.recording), .uint("record_limit", \.recordingLimit),
-            .bool("record_tokens", \.recordsTokens),
-            .custom("address", .string, \.address) { stanza, simulation in
+.string("ready_file", \.readyFile),
+.string("token", \.token),
+.string("record", \.recording),
+.uint("record_limit", \.recordingLimit),
+.bool("record_tokens", \.recordsTokens),
+.custom("address", .string, \.address) { stanza, simulation in
                 let text = stanza.tree.string("address") ?? ""
                 simulation.address = address(text)
-                if simulation.address != nil { return }
+
+                if simulation.address != nil {
+return
+}
+
                 let example = "an IP address with a port, such as 127.0.0.1:8400"
                 stanza.report.fail("simulation.address: must be \(example), not \(GoQuote.quote(text))")
             },
-            .custom("agent_versions", .string, \.agentReleases) { stanza, simulation in
+.custom("agent_versions", .string, \.agentReleases) { stanza, simulation in
                 for pair in (stanza.tree.string("agent_versions") ?? "").split(separator: ",") {
                     let sides = pair.split(separator: "=").map { String($0).trimmingWhitespace() }
-                    guard sides.count == 2, let release = ConsulRelease(sides[1]) else {
-                        let form = sides.count == 2 ? ConsulRelease.form : "like s1=2.0,c1=2.0"
+                    guard sides.count == 2,
+let release = ConsulRelease(sides[1]) else {
+let form = sides.count == 2 ? ConsulRelease.form : "like s1=2.0,c1=2.0"
                         let text = GoQuote.quote(sides.count == 2 ? sides[1] : String(pair))
                         return stanza.report.fail("simulation.agent_versions: must be \(form), not \(text)")
-                    }
+}
+
                     simulation.agentReleases[sides[0]] = release
                 }
             },
-            .bool("cold_start", \.startsCold), .bool("paused", \.startsPaused),
-            .custom("seed", .uint, \.seed) { $1.seed = $0.tree.int("seed").map { UInt64(clamping: $0) } },
+.bool("cold_start", \.startsCold),
+.bool("paused", \.startsPaused),
+.custom("seed", .uint, \.seed) { $1.seed = $0.tree.int("seed").map { UInt64(clamping: $0) } },
             // `load` needs these before all others.
-            .custom("consul_version", .string, \.release), .custom("servers", .int, \.shape), .custom("clients", .int, \.shape), .custom("datacenters", .any, \.shape),
+            .custom("consul_version", .string, \.release),
+.custom("servers", .int, \.shape),
+.custom("clients", .int, \.shape),
+.custom("datacenters", .any, \.shape),
             // `readInstances` needs the definitions of services.
-            .custom("instances", .recordMap(InstanceSettings.stanza), \.instances), .custom("instance_counts", .string, \.instances),
-        ]
+            .custom("instances", .recordMap(InstanceSettings.stanza), \.instances),
+.custom("instance_counts", .string, \.instances),
+]
 
         /// Sets what is different for client agents. `-dev` opens the gRPC ports by default.
         mutating func completeRoles(_ root: StanzaReader, isDevMode: Bool) {
             guard let shape, shape.datacenters.contains(where: { $0.clients > 0 }) else { return }
+
             var role = ClientRole(setsGRPCTLSPort: isDevMode || root.tree.table("ports").has("grpc_tls"))
             var client = AgentConfiguration()
             client.leave = AgentConfiguration.Leave(isServer: false)
+
             // Uses a report of its own, because the servers' settings already report invalid durations.
             StanzaReader(root.tree, report: ConfigurationReport()).read(AgentConfiguration.leaveKeys, into: &client)
             role.leave = client.leave
@@ -79,11 +94,17 @@ extension AgentConfiguration {
 
         /// Reads `127.0.0.1:8400`, `[::1]:8400` or `localhost:8400`.
         private static func address(_ text: String) -> ConfiguredAddress? {
-            guard let colon = text.lastIndex(of: ":"), let port = UInt16(text[text.index(after: colon)...]) else {
+            guard let colon = text.lastIndex(of: ":"),
+                let port = UInt16(text[text.index(after: colon)...])
+            else {
                 return nil
             }
+
             var host = String(text[..<colon])
-            if host.hasPrefix("["), host.hasSuffix("]") { host = String(host.dropFirst().dropLast()) }
+            if host.hasPrefix("["), host.hasSuffix("]") {
+                host = String(host.dropFirst().dropLast())
+            }
+
             let ip = host == "localhost" ? .loopbackV4 : IPAddress(host)
             return ip.map { .ip($0, port: Int(port)) }
         }
@@ -95,7 +116,9 @@ extension AgentConfiguration {
             guard simulation.isCluster, simulation.shape?.hasAgent(name) == true else {
                 throw FormatError("simulation.agent_versions: the cluster has no agent \(GoQuote.quote(name))")
             }
-            if let refusal = refusal(by: release) { throw FormatError("\(name) with Consul \(release): \(refusal)") }
+            if let refusal = refusal(by: release) {
+                throw FormatError("\(name) with Consul \(release): \(refusal)")
+            }
         }
     }
 
@@ -114,9 +137,15 @@ extension AgentConfiguration {
 extension ConfigurationTree {
     /// Fills in defaults for a simulated cluster: agents are servers, and `datacenter` is the first datacenter.
     mutating func complete(for shape: ClusterShape, _ report: ConfigurationReport) {
-        if !has("server") { self["server"] = .bool(true) }
-        if !has("datacenter") { self["datacenter"] = .string(shape.datacenters[0].name) }
+        if !has("server") {
+            self["server"] = .bool(true)
+        }
+        if !has("datacenter") {
+            self["datacenter"] = .string(shape.datacenters[0].name)
+        }
+
         guard shape.agentCount > 1 else { return }
+
         for key in ["node_name", "node_id"] where has(key) {
             report.warn("\(key) has no effect in a simulated cluster. Its agents are named s1, s2 ... and c1, c2 ...")
         }
@@ -141,8 +170,8 @@ struct ClusterShape: Sendable, Equatable {
     /// True if an agent has this name, such as `s1` or `c2.dc2`.
     func hasAgent(_ name: String) -> Bool {
         datacenters.enumerated().contains { place, datacenter in
-            let number = Int(name.dropFirst().prefix { $0 != "." }) ?? 0,
-                suffix = place == 0 ? "" : "." + datacenter.name
+            let number = Int(name.dropFirst().prefix { $0 != "." }) ?? 0
+            let suffix = place == 0 ? "" : "." + datacenter.name
             return [("s", datacenter.servers), ("c", datacenter.clients)].contains { letter, count in
                 name == "\(letter)\(number)\(suffix)" && number > 0 && number <= count
             }
@@ -154,20 +183,30 @@ extension ClusterShape {
     /// Reads the shape from the configuration. Returns nil without such settings, which means a single agent.
     static func read(_ root: ConfigurationTree) throws(FormatError) -> ClusterShape? {
         let stanza = root.table("simulation")
-        let (servers, clients) = (stanza.int("servers"), stanza.int("clients"))
+        let servers = stanza.int("servers")
+        let clients = stanza.int("clients")
         let shape: ClusterShape
+
         if let given = stanza["datacenters"] {
             try refuse(
                 if: servers != nil,
                 "simulation.servers cannot be combined with simulation.datacenters, which has the number of "
-                    + "servers of each datacenter")
+                    + "servers of each datacenter"
+            )
+
             shape = try ClusterShape(given, clients: clients)
             try shape.check(datacenter: root.string("datacenter"))
         } else {
-            if servers == nil && clients == nil { return nil }
+            if servers == nil && clients == nil {
+                return nil
+            }
+
             let name = root.string("datacenter")?.lowercased() ?? AgentConfiguration.Identity().datacenter
-            shape = ClusterShape(datacenters: [Datacenter(name: name, servers: servers ?? 1, clients: clients ?? 0)])
+            shape = ClusterShape(datacenters: [
+                Datacenter(name: name, servers: servers ?? 1, clients: clients ?? 0)
+            ])
         }
+
         try shape.check()
         try shape.checkServerMode(root)
         return shape
@@ -180,17 +219,21 @@ extension ClusterShape {
         case .value(let value): datacenters = try Self.datacenters(value)
         default: throw Self.malformed
         }
+
         try refuse(if: datacenters.isEmpty, "simulation.datacenters must name at least one datacenter")
         guard let clients else { return }
+
         if datacenters.contains(where: { $0.clients != 0 }) {
             throw FormatError("simulation.clients cannot be combined with clients in simulation.datacenters")
         }
+
         datacenters[0].clients = clients
     }
 
     private static let malformed = FormatError(
         "simulation.datacenters must name each datacenter with its number of servers, and optionally of clients, "
-            + #"such as "dc1=3,dc2=3+2""#)
+            + #"such as "dc1=3,dc2=3+2""#
+    )
 
     /// Parses `dc1=3,dc2=3+2`, or an object with such numbers. An HCL map is a list of objects.
     private static func datacenters(_ value: JSONValue) throws(FormatError) -> [Datacenter] {
@@ -202,10 +245,15 @@ extension ClusterShape {
                 return try datacenter(String(sides[0]), String(sides[1]))
             }
         case .array(let elements):
-            return try elements.map { (element) throws(FormatError) in
-                if case .array = element { throw malformed }
-                return try datacenters(element)
-            }.flatMap { $0 }
+            return
+                try elements
+                .map { (element) throws(FormatError) in
+                    if case .array = element {
+                        throw malformed
+                    }
+                    return try datacenters(element)
+                }
+                .flatMap { $0 }
         case .object(let members):
             return try members.map { (member) throws(FormatError) in
                 switch member.value {
@@ -213,7 +261,8 @@ extension ClusterShape {
                 default: throw malformed
                 }
             }
-        default: throw malformed
+        default:
+            throw malformed
         }
     }
 
@@ -221,9 +270,12 @@ extension ClusterShape {
         let parts = counts.split(separator: "+", omittingEmptySubsequences: false)
         let numbers = parts.compactMap { Int(String($0).trimmingWhitespace()) }
         guard numbers.count == parts.count, numbers.count <= 2 else { throw malformed }
+
         return Datacenter(
-            name: name.trimmingWhitespace().lowercased(), servers: numbers[0],
-            clients: numbers.count > 1 ? numbers[1] : 0)
+            name: name.trimmingWhitespace().lowercased(),
+            servers: numbers[0],
+            clients: numbers.count > 1 ? numbers[1] : 0
+        )
     }
 
     private func check() throws(FormatError) {
@@ -232,17 +284,28 @@ extension ClusterShape {
         for datacenter in datacenters {
             try AgentConfiguration.checkBasicName("datacenter", datacenter.name)
             let name = GoQuote.quote(datacenter.name)
-            try refuse(if: !names.insert(datacenter.name).inserted, "simulation.datacenters names \(name) twice")
+            try refuse(
+                if: !names.insert(datacenter.name).inserted,
+                "simulation.datacenters names \(name) twice"
+            )
+
             try refuse(
                 if: datacenter.servers < 1,
-                "simulation: datacenter \(name) must have at least 1 server, not \(datacenter.servers)")
+                "simulation: datacenter \(name) must have at least 1 server, not \(datacenter.servers)"
+            )
+
             try refuse(
                 if: datacenter.clients < 0,
-                "simulation: datacenter \(name) must have at least 0 clients, not \(datacenter.clients)")
+                "simulation: datacenter \(name) must have at least 0 clients, not \(datacenter.clients)"
+            )
+
             for number in [datacenter.servers, datacenter.clients] {
                 // Limited first, so that the sum cannot overflow.
                 count += min(number, Self.maxAgentCount + 1)
-                try refuse(if: count > Self.maxAgentCount, "simulation: must have at most \(Self.maxAgentCount) agents")
+                try refuse(
+                    if: count > Self.maxAgentCount,
+                    "simulation: must have at most \(Self.maxAgentCount) agents"
+                )
             }
         }
     }
@@ -250,11 +313,16 @@ extension ClusterShape {
     private func check(datacenter name: String?) throws(FormatError) {
         guard let name, name.lowercased() != datacenters[0].name else { return }
         throw FormatError(
-            "simulation.datacenters must begin with \(GoQuote.quote(name.lowercased())), the value of datacenter")
+            "simulation.datacenters must begin with \(GoQuote.quote(name.lowercased())), the value of datacenter"
+        )
     }
 
     private func checkServerMode(_ root: ConfigurationTree) throws(FormatError) {
-        try refuse(if: root.bool("server") == false, "simulation: a cluster needs servers, so server cannot be false")
+        try refuse(
+            if: root.bool("server") == false,
+            "simulation: a cluster needs servers, so server cannot be false"
+        )
+
         let bootstraps = root.bool("bootstrap") == true || root.int("bootstrap_expect") == 1
         if bootstraps && datacenters.contains(where: { $0.servers > 1 }) {
             throw FormatError("simulation: bootstrap mode only works with one server per datacenter")

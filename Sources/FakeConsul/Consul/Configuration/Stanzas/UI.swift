@@ -18,34 +18,51 @@ extension AgentConfiguration {
             var pathAllowlist: [String] = []
 
             static let keys: [ConfigurationKey<Self>] = [
-                .string("base_url", \.baseURL), .strings("path_allowlist", \.pathAllowlist),
+                .string("base_url", \.baseURL),
+                .strings("path_allowlist", \.pathAllowlist),
                 .custom("add_headers", .records(Stanza { [.strings("name", "value")] }), \.addHeaders) {
                     $1.addHeaders = $0.tree.records("add_headers").map {
-                        AgentConfiguration.UI.Header(name: $0.string("name") ?? "", value: $0.string("value") ?? "")
+                        AgentConfiguration.UI.Header(
+                            name: $0.string("name") ?? "",
+                            value: $0.string("value") ?? ""
+                        )
                     }
                 },
             ]
         }
 
-        struct Header: Sendable, Equatable { var name, value: String }
+        struct Header: Sendable, Equatable {
+            var name, value: String
+        }
 
         static let keys: [ConfigurationKey<Self>] = [
-            .bool("enabled", \.isEnabled), .string("dir", \.directory), .string("content_path", \.contentPath),
+            .bool("enabled", \.isEnabled),
+            .string("dir", \.directory),
+            .string("content_path", \.contentPath),
             .string("metrics_provider", \.metricsProvider, .ownUI),
             .strings("metrics_provider_files", \.metricsProviderFiles, .ownUI),
             .string("metrics_provider_options_json", \.metricsProviderOptionsJSON, .ownUI),
-            .map("dashboard_url_templates", \.dashboardURLTemplates, .ownUI), .table("metrics_proxy", \.metricsProxy),
+            .map("dashboard_url_templates", \.dashboardURLTemplates, .ownUI),
+            .table("metrics_proxy", \.metricsProxy),
         ]
 
         mutating func complete(_ root: StanzaReader) {
             let stanza = root.stanza("ui_config")
-            if !stanza.tree.has("enabled") { root.read("ui", into: &isEnabled) }
-            if !stanza.tree.has("dir") { root.read("ui_dir", into: &directory) }
-            if !stanza.tree.has("content_path") { root.read("ui_content_path", into: &contentPath) }
+            if !stanza.tree.has("enabled") {
+                root.read("ui", into: &isEnabled)
+            }
+            if !stanza.tree.has("dir") {
+                root.read("ui_dir", into: &directory)
+            }
+            if !stanza.tree.has("content_path") {
+                root.read("ui_content_path", into: &contentPath)
+            }
+
             contentPath = Self.path(contentPath)
             if metricsProvider == "prometheus" && metricsProxy.pathAllowlist.isEmpty {
                 metricsProxy.pathAllowlist = ["/api/v1/query", "/api/v1/query_range"]
             }
+
             warnOfDeprecatedKeys(root)
         }
 
@@ -57,23 +74,35 @@ extension AgentConfiguration {
         }
 
         private static func path(_ text: String) -> String {
-            if text.isEmpty { return "/ui/" }
+            if text.isEmpty {
+                return "/ui/"
+            }
+
             var inner = text[...]
-            while inner.first == "/" { inner.removeFirst() }
-            while inner.last == "/" { inner.removeLast() }
+            while inner.first == "/" {
+                inner.removeFirst()
+            }
+
+            while inner.last == "/" {
+                inner.removeLast()
+            }
+
             return "/\(inner)/"
         }
     }
 
     static let uiKeys: [ConfigurationKey<Self>] = [
-        .table("ui_config", \.ui), .custom("ui", .bool, \.ui.isEnabled),
-        .custom("ui_content_path", .string, \.ui.contentPath), .custom("ui_dir", .string, \.ui.directory),
+        .table("ui_config", \.ui),
+        .custom("ui", .bool, \.ui.isEnabled),
+        .custom("ui_content_path", .string, \.ui.contentPath),
+        .custom("ui_dir", .string, \.ui.directory),
     ]
 }
 
 extension Unread {
     fileprivate static let ownUI = missing(
-        "`/ui/` has [a page of our own](page.md#look-into-consul), without charts and links")
+        "`/ui/` has [a page of our own](page.md#look-into-consul), without charts and links"
+    )
 }
 
 extension AgentConfiguration.UI {
@@ -87,34 +116,50 @@ extension AgentConfiguration.UI {
         if !contentPath.utf8.allSatisfy(Self.isPathByte) {
             throw FormatError("ui-content-path can only contain alphanumeric, -, _, or /. received: \(path)")
         }
+
         try refuse(if: isVersionPath, "ui-content-path cannot have 'v[0-9]'. received: \(path)")
-        try AgentConfiguration.checkBasicName("ui_config.metrics_provider", metricsProvider, mayBeEmpty: true)
+        try AgentConfiguration.checkBasicName(
+            "ui_config.metrics_provider",
+            metricsProvider,
+            mayBeEmpty: true
+        )
+
         try checkProviderOptions()
         try refuse(
             if: !metricsProxy.baseURL.isEmpty && !Self.isWebURL(metricsProxy.baseURL),
             "ui_config.metrics_proxy.base_url must be a valid http or https URL. received: "
-                + GoQuote.quote(metricsProxy.baseURL))
+                + GoQuote.quote(metricsProxy.baseURL)
+        )
+
         for path in metricsProxy.pathAllowlist where !Self.isAbsolutePath(path) {
             throw FormatError(
-                "ui_config.metrics_proxy.path_allowlist: path \(GoQuote.quote(path)) is not an absolute path")
+                "ui_config.metrics_proxy.path_allowlist: path \(GoQuote.quote(path)) is not an absolute path"
+            )
         }
+
         for (name, url) in dashboardURLTemplates.sorted(by: { $0.key < $1.key }) {
             try AgentConfiguration.checkBasicName("ui_config.dashboard_url_templates key names", name)
             if !Self.isWebURL(url) {
                 // Consul's message has the proxy's URL here instead of the invalid one.
                 throw FormatError(
                     "ui_config.dashboard_url_templates values must be a valid http or https URL. received: "
-                        + GoQuote.quote(metricsProxy.baseURL))
+                        + GoQuote.quote(metricsProxy.baseURL)
+                )
             }
         }
     }
 
     private func checkProviderOptions() throws(FormatError) {
         guard !metricsProviderOptionsJSON.isEmpty else { return }
-        if case .object? = try? JSONParser.parse(Array(metricsProviderOptionsJSON.utf8), .whole) { return }
+
+        if case .object? = try? JSONParser.parse(Array(metricsProviderOptionsJSON.utf8), .whole) {
+            return
+        }
+
         throw FormatError(
             "ui_config.metrics_provider_options_json must be empty or a string containing a valid JSON object. "
-                + "received: " + GoQuote.quote(metricsProviderOptionsJSON))
+                + "received: " + GoQuote.quote(metricsProviderOptionsJSON)
+        )
     }
 
     /// True for paths such as `/v1/`, which would hide the API.

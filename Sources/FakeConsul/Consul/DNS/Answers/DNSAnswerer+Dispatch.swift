@@ -2,46 +2,70 @@
 
 /// Answers a question by the kind of its name (`consul agent/dns.go dispatch`).
 extension DNSAnswerer {
-    private static let kinds: Set<String> = ["service", "connect", "virtual", "ingress", "node", "query", "addr"]
+    private static let kinds: Set<String> = [
+        "service", "connect", "virtual", "ingress", "node", "query", "addr",
+    ]
 
     /// Adds the records for a question to the reply. `isGlobal` becomes false if the answer depends on the client.
-    mutating func dispatch(_ asked: DNSQuery, into reply: inout DNSMessage, depth: Int, isGlobal: inout Bool)
-        throws(DNSStop)
-    {
+    mutating func dispatch(
+        _ asked: DNSQuery,
+        into reply: inout DNSMessage,
+        depth: Int,
+        isGlobal: inout Bool
+    ) throws(DNSStop) {
         let labels = DNSName(trimmed(asked.name.lowercased())).labels
         guard let (kind, parts, suffixes) = Self.split(labels, type: asked.type), !parts.isEmpty else {
             throw .nameNotFound
         }
+
         if kind == "query" {
             try preparedQuery(parts, suffixes, asked, into: &reply, depth: depth, isGlobal: &isGlobal)
             return
         }
-        if kind == "addr" { return try address(parts, asked, into: &reply) }
+
+        if kind == "addr" {
+            return try address(parts, asked, into: &reply)
+        }
+
         guard let place = DNSLocality(suffixes, settings.release) else { throw .nameNotFound }
+
         let datacenter = place.datacenter(orElse: settings.datacenter)
         switch kind {
         case "node":
             try node(
-                parts.joined(separator: "."), datacenter: place.peer.isEmpty ? datacenter : "", peer: place.peer, asked,
-                into: &reply, depth: depth)
+                parts.joined(separator: "."),
+                datacenter: place.peer.isEmpty ? datacenter : "",
+                peer: place.peer,
+                asked,
+                into: &reply,
+                depth: depth
+            )
         case "virtual":
             let peer = place.peer.isEmpty ? place.peerOrDatacenter : place.peer
             try virtual(parts[parts.count - 1], peer: peer, asked, into: &reply)
         case "connect", "ingress":
             let lookup = DNSServiceLookup(
-                service: parts[parts.count - 1], datacenter: datacenter, kind: kind == "connect" ? .connect : .ingress)
+                service: parts[parts.count - 1],
+                datacenter: datacenter,
+                kind: kind == "connect" ? .connect : .ingress
+            )
             try service(lookup, port: "", asked, into: &reply, depth: depth)
         default:
             var lookup = DNSServiceLookup(
-                service: "", datacenter: place.peer.isEmpty ? datacenter : "", peer: place.peer)
+                service: "",
+                datacenter: place.peer.isEmpty ? datacenter : "",
+                peer: place.peer
+            )
             (lookup.service, lookup.tag) = serviceAndTag(parts)
             try service(lookup, port: place.port, asked, into: &reply, depth: depth)
         }
     }
 
     /// Splits the labels at the last of `kinds`. In SRV questions, `_name._proto` is a service even without that label.
-    private static func split(_ labels: [String], type: DNSType) -> (kind: String, parts: [String], suffixes: [String])?
-    {
+    private static func split(
+        _ labels: [String],
+        type: DNSType
+    ) -> (kind: String, parts: [String], suffixes: [String])? {
         for index in labels.indices.reversed() {
             if kinds.contains(labels[index]) {
                 return (labels[index], Array(labels[..<index]), Array(labels[(index + 1)...]))
@@ -50,6 +74,7 @@ extension DNSAnswerer {
                 return ("service", Array(labels[...index]), Array(labels[(index + 1)...]))
             }
         }
+
         return nil
     }
 
@@ -65,28 +90,50 @@ extension DNSAnswerer {
 
     /// Returns a name in lower case without its zone. Like `trimDomain`, tries the longer zone first.
     private func trimmed(_ name: String) -> String {
-        var (longer, shorter) = (settings.domain, settings.alternateDomain)
-        if shorter.utf8.count > longer.utf8.count { swap(&longer, &shorter) }
+        var longer = settings.domain
+        var shorter = settings.alternateDomain
+        if shorter.utf8.count > longer.utf8.count {
+            swap(&longer, &shorter)
+        }
+
         for domain in [longer, shorter] where name.hasSuffix(domain) {
-            if domain == longer, !name.hasSuffix("." + domain) { continue }
+            if domain == longer, !name.hasSuffix("." + domain) {
+                continue
+            }
             return String(name.dropLast(domain.utf8.count))
         }
+
         return name
     }
 
     // MARK: Kinds without a service
 
     /// Answers `0a000001.addr` with the address that the label encodes.
-    private func address(_ parts: [String], _ asked: DNSQuery, into reply: inout DNSMessage) throws(DNSStop) {
+    private func address(
+        _ parts: [String],
+        _ asked: DNSQuery,
+        into reply: inout DNSMessage
+    ) throws(DNSStop) {
         guard parts.count == 1 else { throw .nameNotFound }
+
         let size = parts[0].utf8.count / 2
         guard size == 4 || size == 16 else {
-            if settings.release.has(.malformedAddresses) { throw .nameNotFound }
+            if settings.release.has(.malformedAddresses) {
+                throw .nameNotFound
+            }
             return
         }
-        guard let bytes = try? Hex.decode(parts[0]), let address = IPAddress(bytes: bytes) else { throw .nameNotFound }
+        guard let bytes = try? Hex.decode(parts[0]),
+            let address = IPAddress(bytes: bytes)
+        else {
+            throw .nameNotFound
+        }
+
         var record = DNSRecord(ownName(of: asked), address: address, ttl: settings.nodeTTL)
-        if size == 16 { record.type = .aaaa }
+        if size == 16 {
+            record.type = .aaaa
+        }
+
         add(record, asked, into: &reply)
     }
 
@@ -98,10 +145,16 @@ extension DNSAnswerer {
         }
     }
 
-    private mutating func virtual(_ service: String, peer: String, _ asked: DNSQuery, into reply: inout DNSMessage)
-        throws(DNSStop)
-    {
-        guard case .address(let address) = try find(.virtualIP(service: service, peer: peer)) else { return }
+    private mutating func virtual(
+        _ service: String,
+        peer: String,
+        _ asked: DNSQuery,
+        into reply: inout DNSMessage
+    ) throws(DNSStop) {
+        guard case .address(let address) = try find(.virtualIP(service: service, peer: peer)) else {
+            return
+        }
+
         let record = DNSRecord(ownName(of: asked), address: address, ttl: settings.nodeTTL)
         if settings.release.has(.virtualAddresses) {
             add(record, asked, into: &reply)
@@ -110,20 +163,36 @@ extension DNSAnswerer {
         }
     }
 
-    private func ownName(of asked: DNSQuery) -> DNSName { DNSName(trimmed(asked.name.lowercased()) + asked.domain) }
+    private func ownName(of asked: DNSQuery) -> DNSName {
+        DNSName(trimmed(asked.name.lowercased()) + asked.domain)
+    }
 
     private mutating func node(
-        _ name: String, datacenter: String, peer: String, _ asked: DNSQuery, into reply: inout DNSMessage, depth: Int
+        _ name: String,
+        datacenter: String,
+        peer: String,
+        _ asked: DNSQuery,
+        into reply: inout DNSMessage,
+        depth: Int
     ) throws(DNSStop) {
         guard [.any, .a, .aaaa, .txt].contains(asked.type) else { return }
         guard case .node(let node) = try find(.node(name: name, datacenter: datacenter, peer: peer)) else {
             throw .nameNotFound
         }
-        if asked.type != .txt { reply.answers += records(of: node, type: asked.type, named: asked.name, depth: depth) }
+
+        if asked.type != .txt {
+            reply.answers += records(of: node, type: asked.type, named: asked.name, depth: depth)
+        }
+
         let isAnswer = asked.type == .txt || asked.type == .any
         guard settings.dns.nodeMetaTXT || isAnswer else { return }
+
         let meta = metadata(of: node, named: asked.question.name, ttl: settings.nodeTTL)
-        if isAnswer { reply.answers += meta } else { reply.additionals += meta }
+        if isAnswer {
+            reply.answers += meta
+        } else {
+            reply.additionals += meta
+        }
     }
 }
 
@@ -138,10 +207,15 @@ struct DNSLocality {
     init?(_ labels: [String], _ release: ConsulRelease) {
         let hasPorts = release.has(.namedPorts)
         switch labels.count {
-        case 0: break
-        case 1: peerOrDatacenter = labels[0]
+        case 0:
+            break
+        case 1:
+            peerOrDatacenter = labels[0]
         case 2, 4, 6:
-            if labels.count == 6 && !hasPorts { return nil }
+            if labels.count == 6 && !hasPorts {
+                return nil
+            }
+
             for index in stride(from: 0, to: labels.count, by: 2) {
                 switch labels[index + 1] {
                 case "dc": datacenter = labels[index]
@@ -150,13 +224,19 @@ struct DNSLocality {
                 default: return nil
                 }
             }
-            if !datacenter.isEmpty && !peer.isEmpty { return nil }
-        default: return nil
+
+            if !datacenter.isEmpty && !peer.isEmpty {
+                return nil
+            }
+        default:
+            return nil
         }
     }
 
     func datacenter(orElse own: String) -> String {
-        if !datacenter.isEmpty { return datacenter }
+        if !datacenter.isEmpty {
+            return datacenter
+        }
         return peerOrDatacenter.isEmpty ? own : peerOrDatacenter
     }
 }

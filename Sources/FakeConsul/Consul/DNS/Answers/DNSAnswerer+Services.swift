@@ -5,7 +5,11 @@ extension DNSAnswerer {
     /// Returns the instances without a critical check; with `only_passing`, those whose checks all pass.
     mutating func healthy(_ lookup: DNSServiceLookup) throws(DNSStop) -> [InstanceHealth] {
         guard case .instances(let all) = try find(.service(lookup)) else { return [] }
-        if all.allSatisfy(\.isPassing) { return all }
+
+        if all.allSatisfy(\.isPassing) {
+            return all
+        }
+
         return all.filter { instance in
             instance.checks.allSatisfy { check in
                 let status = check.value.status
@@ -16,70 +20,119 @@ extension DNSAnswerer {
 
     /// - Parameter port: the name of the port for SRV records; empty for the default one.
     mutating func service(
-        _ lookup: DNSServiceLookup, port: String, _ asked: DNSQuery, into reply: inout DNSMessage, depth: Int
+        _ lookup: DNSServiceLookup,
+        port: String,
+        _ asked: DNSQuery,
+        into reply: inout DNSMessage,
+        depth: Int
     ) throws(DNSStop) {
         var found = try healthy(lookup)
-        if found.isEmpty { throw .nameNotFound }
+        if found.isEmpty {
+            throw .nameNotFound
+        }
+
         random.shuffle(&found)
         let subject = DNSRecordContext(
-            datacenter: lookup.datacenter, peer: lookup.peer, port: port, ttl: settings.ttl(ofService: lookup.service),
-            depth: depth)
+            datacenter: lookup.datacenter,
+            peer: lookup.peer,
+            port: port,
+            ttl: settings.ttl(ofService: lookup.service),
+            depth: depth
+        )
+
         try add(found, of: subject, asked, into: &reply)
     }
 
     /// Answers `NAME.query`, where the name may contain dots, or `_NAME._PROTO.query` as in RFC 2782.
     mutating func preparedQuery(
-        _ parts: [String], _ suffixes: [String], _ asked: DNSQuery, into reply: inout DNSMessage, depth: Int,
+        _ parts: [String],
+        _ suffixes: [String],
+        _ asked: DNSQuery,
+        into reply: inout DNSMessage,
+        depth: Int,
         isGlobal: inout Bool
     ) throws(DNSStop) {
         guard suffixes.count <= 1 else { throw .nameNotFound }
+
         isGlobal = false
         var name = parts.joined(separator: ".")
         if parts.count >= 2, parts[0].hasPrefix("_"), parts[parts.count - 1].hasPrefix("_") {
             name = String(parts.dropLast().joined(separator: ".").dropFirst())
         }
+
         let lookup = DNSLookup.preparedQuery(
-            nameOrID: name, datacenter: suffixes.first ?? settings.datacenter,
-            client: request.clientSubnet.map { $0.address.description } ?? client)
-        guard case .query(let result) = try find(lookup), !result.instances.isEmpty else { throw .nameNotFound }
+            nameOrID: name,
+            datacenter: suffixes.first ?? settings.datacenter,
+            client: request.clientSubnet.map { $0.address.description } ?? client
+        )
+
+        guard case .query(let result) = try find(lookup),
+            !result.instances.isEmpty
+        else {
+            throw .nameNotFound
+        }
+
         let ttl =
             result.ttl.isEmpty
-            ? settings.ttl(ofService: result.service) : DNSSettings.ttl((try? GoDuration.parse(result.ttl)) ?? .zero)
+            ? settings.ttl(ofService: result.service)
+            : DNSSettings.ttl((try? GoDuration.parse(result.ttl)) ?? .zero)
+
         let subject = DNSRecordContext(datacenter: result.datacenter, peer: "", ttl: ttl, depth: depth)
         try add(result.instances, of: subject, asked, into: &reply)
     }
 
     private mutating func add(
-        _ instances: [InstanceHealth], of subject: DNSRecordContext, _ asked: DNSQuery, into reply: inout DNSMessage
+        _ instances: [InstanceHealth],
+        of subject: DNSRecordContext,
+        _ asked: DNSQuery,
+        into reply: inout DNSMessage
     ) throws(DNSStop) {
         if asked.type == .srv {
             try addServices(instances, of: subject, asked, into: &reply)
         } else {
             addAddresses(instances, of: subject, asked, into: &reply)
         }
-        if reply.answers.isEmpty { throw .noData }
+
+        if reply.answers.isEmpty {
+            throw .noData
+        }
     }
 
     /// Like Consul, keeps the records so far if an instance lacks the port.
     private mutating func addServices(
-        _ instances: [InstanceHealth], of subject: DNSRecordContext, _ asked: DNSQuery, into reply: inout DNSMessage
+        _ instances: [InstanceHealth],
+        of subject: DNSRecordContext,
+        _ asked: DNSQuery,
+        into reply: inout DNSMessage
     ) throws(DNSStop) {
         struct Place: Hashable {
             let node, address: String
             let port: Int
         }
+
         var handled: Set<Place> = []
         let translation = DNSTranslation(settings, datacenter: subject.datacenter, type: .any)
         for instance in instances {
             let node = instance.node.value
-            guard let port = translation.port(of: instance.service, named: subject.port) else { throw .nameNotFound }
-            let place = Place(node: node.name, address: translation.address(of: instance.service), port: port)
+            guard let port = translation.port(of: instance.service, named: subject.port) else {
+                throw .nameNotFound
+            }
+
+            let place = Place(
+                node: node.name,
+                address: translation.address(of: instance.service),
+                port: port
+            )
+
             guard handled.insert(place).inserted else { continue }
+
             let made = records(of: instance, subject, asked)
             guard spend(made.answers.count + made.additionals.count) else { return }
+
             reply.answers += made.answers
             reply.additionals += made.additionals
             guard settings.dns.nodeMetaTXT else { continue }
+
             let name = DNSName(subject.nodeName(node.name, domain: asked.domain))
             reply.additionals += metadata(of: node, named: name, ttl: subject.ttl)
         }
@@ -87,7 +140,10 @@ extension DNSAnswerer {
 
     /// Adds A, AAAA or CNAME records. A CNAME is only used if there are no addresses, and then only the first one.
     private mutating func addAddresses(
-        _ instances: [InstanceHealth], of subject: DNSRecordContext, _ asked: DNSQuery, into reply: inout DNSMessage
+        _ instances: [InstanceHealth],
+        of subject: DNSRecordContext,
+        _ asked: DNSQuery,
+        into reply: inout DNSMessage
     ) {
         var handled: Set<DNSRecord> = []
         var names: [DNSRecord] = []
@@ -96,15 +152,25 @@ extension DNSAnswerer {
             let made = records(of: instance, subject, asked).answers
             guard spend(made.count) else { break }
             guard let first = made.first, handled.insert(first).inserted else { continue }
+
             if first.type == .cname {
-                if names.isEmpty { names = made }
+                if names.isEmpty {
+                    names = made
+                }
                 continue
             }
+
             reply.answers += made
             count += 1
-            if count == settings.dns.aRecordLimit { return }
+
+            if count == settings.dns.aRecordLimit {
+                return
+            }
         }
-        if reply.answers.isEmpty { reply.answers = names }
+
+        if reply.answers.isEmpty {
+            reply.answers = names
+        }
     }
 }
 

@@ -26,10 +26,16 @@ struct DNSAnswerer {
     /// Returns the result of a lookup. If there is none yet, notes the lookup as missing and throws `.pending`.
     mutating func find(_ lookup: DNSLookup) throws(DNSStop) -> DNSFinding {
         guard let finding = findings[lookup] else {
-            if !missing.contains(lookup) { missing.append(lookup) }
+            if !missing.contains(lookup) {
+                missing.append(lookup)
+            }
             throw .pending
         }
-        if case .failure(let error) = finding { throw .failed(error) }
+
+        if case .failure(let error) = finding {
+            throw .failed(error)
+        }
+
         return finding
     }
 
@@ -41,7 +47,9 @@ struct DNSAnswerer {
     var draft: DNSMessage {
         var reply = DNSMessage(answering: request)
         reply.flags.insert(.authoritative)
-        if !settings.recursors.isEmpty { reply.flags.insert(.recursionAvailable) }
+        if !settings.recursors.isEmpty {
+            reply.flags.insert(.recursionAvailable)
+        }
         return reply
     }
 
@@ -70,32 +78,50 @@ struct DNSAnswerer {
                 let servers = try nameservers()
                 reply.answers = servers.records
                 reply.additionals = servers.glue
-            case .axfr: reply.code = .notImplemented
+            case .axfr:
+                reply.code = .notImplemented
             default:
                 let asked = DNSQuery(
-                    question: question, name: name, domain: responseDomain(of: name), hasEDNS: request.options != nil)
+                    question: question,
+                    name: name,
+                    domain: responseDomain(of: name),
+                    hasEDNS: request.options != nil
+                )
                 try dispatch(asked, into: &reply, depth: Self.deepest, isGlobal: &isGlobal)
             }
-        } catch .pending { return nil } catch {
+        } catch .pending {
+            return nil
+        } catch {
             reply.code = error.code
-            if error.code == .noError || error.code == .nameError { reply.authorities.append(soa) }
+            if error.code == .noError || error.code == .nameError {
+                reply.authorities.append(soa)
+            }
         }
+
         guard missing.isEmpty else { return nil }
+
         Self.addOptions(to: &reply, answering: request, isGlobal: isGlobal)
-        DNSTrimming(settings: settings, isTCP: isTCP, payloadSize: request.payloadSize, type: question.type).trim(
-            &reply)
+        DNSTrimming(
+            settings: settings,
+            isTCP: isTCP,
+            payloadSize: request.payloadSize,
+            type: question.type
+        ).trim(&reply)
+
         return reply
     }
 
     /// Repeats the client's payload size, and says for which client subnets the answer is valid (`setEDNS`).
     static func addOptions(to reply: inout DNSMessage, answering request: DNSMessage, isGlobal: Bool) {
         guard let size = request.options?.recordClass else { return }
+
         var options: [DNSOption] = []
         if var subnet = request.clientSubnet {
             let isForAll = isGlobal || reply.code != .noError
             subnet.scopeLength = isForAll ? 0 : subnet.sourceLength
             options.append(.subnet(subnet))
         }
+
         var record = DNSRecord(.root, .opt, ttl: 0, .options(options))
         record.recordClass = size
         reply.additionals.append(record)
@@ -108,10 +134,15 @@ struct DNSAnswerer {
         let domain = isAlternate ? settings.alternateDomain : settings.domain
         let soa = settings.dns.soa
         let zone = DNSAuthority(
-            server: DNSName("ns." + domain), mailbox: DNSName("hostmaster." + domain),
-            serial: UInt32(truncatingIfNeeded: clock), refresh: UInt32(clamping: soa.refresh),
-            retry: UInt32(clamping: soa.retry), expire: UInt32(clamping: soa.expire),
-            minTTL: UInt32(clamping: soa.minTTL))
+            server: DNSName("ns." + domain),
+            mailbox: DNSName("hostmaster." + domain),
+            serial: UInt32(truncatingIfNeeded: clock),
+            refresh: UInt32(clamping: soa.refresh),
+            retry: UInt32(clamping: soa.retry),
+            expire: UInt32(clamping: soa.expire),
+            minTTL: UInt32(clamping: soa.minTTL)
+        )
+
         return DNSRecord(DNSName(domain), .soa, ttl: zone.minTTL, .authority(zone))
     }
 
@@ -119,7 +150,12 @@ struct DNSAnswerer {
         var found: [InstanceHealth]
         do throws(DNSStop) {
             found = try healthy(DNSServiceLookup(service: "consul", datacenter: settings.datacenter))
-        } catch .pending { throw .pending } catch { return ([], []) }
+        } catch .pending {
+            throw .pending
+        } catch {
+            return ([], [])
+        }
+
         random.shuffle(&found)
         let domain = responseDomain(of: name)
         var (records, glue): ([DNSRecord], [DNSRecord]) = ([], [])
@@ -128,8 +164,12 @@ struct DNSAnswerer {
             let server = "\(node.name).node.\(node.datacenter).\(domain)".lowercased()
             records.append(DNSRecord(DNSName(domain), .ns, ttl: settings.nodeTTL, .name(DNSName(server))))
             glue += self.records(of: node, type: .any, named: server, depth: Self.deepest)
-            if records.count >= Self.mostServers { break }
+
+            if records.count >= Self.mostServers {
+                break
+            }
         }
+
         return (records, glue)
     }
 
@@ -142,8 +182,11 @@ struct DNSAnswerer {
         for start in labels.indices.reversed() {
             let suffix = labels[start...].joined(separator: ".") + "."
             let lower = suffix.lowercased()
-            if lower == settings.domain || lower == settings.alternateDomain { domain = suffix }
+            if lower == settings.domain || lower == settings.alternateDomain {
+                domain = suffix
+            }
         }
+
         return domain
     }
 
@@ -158,7 +201,10 @@ struct DNSAnswerer {
 
     mutating func answerReverse() -> ReverseAnswer {
         var reply = draft
-        if question.type == .soa { reply.authorities = [soa] }
+        if question.type == .soa {
+            reply.authorities = [soa]
+        }
+
         let reverseName = name.lowercased()
         do throws(DNSStop) {
             var target: String?
@@ -169,6 +215,7 @@ struct DNSAnswerer {
             {
                 target = "\(service).service.\(datacenter).\(settings.domain)"
             }
+
             if let target {
                 reply.answers = [DNSRecord(question.name, .ptr, ttl: 0, .name(DNSName(target)))]
             } else if settings.recursors.isEmpty, settings.release.has(.unknownAddresses) {
@@ -177,14 +224,23 @@ struct DNSAnswerer {
             } else {
                 return .unknown
             }
-        } catch { return .pending }
+        } catch {
+            return .pending
+        }
+
         Self.addOptions(to: &reply, answering: request, isGlobal: true)
         return .reply(reply)
     }
 
     /// Returns the result of a lookup, or nil if it failed. Consul then goes on as if nothing was found.
     private mutating func known(_ lookup: DNSLookup) throws(DNSStop) -> DNSFinding? {
-        do throws(DNSStop) { return try find(lookup) } catch .pending { throw .pending } catch { return nil }
+        do throws(DNSStop) {
+            return try find(lookup)
+        } catch .pending {
+            throw .pending
+        } catch {
+            return nil
+        }
     }
 
     static func recursionFailure(to request: DNSMessage) -> DNSMessage {

@@ -46,17 +46,32 @@ struct DNSSettings: Sendable {
 
     /// Returns the TTL for a service: by its exact name, else by the longest matching prefix (`service_ttl`).
     func ttl(ofService service: String) -> UInt32 {
-        if let ttl = strictTTLs[service] { return ttl }
+        if let ttl = strictTTLs[service] {
+            return ttl
+        }
         return prefixTTLs.first { service.hasPrefix($0.prefix) }?.ttl ?? 0
     }
 
-    func isOwn(_ name: String) -> Bool { name.hasSuffix("." + domain) || name.hasSuffix("." + alternateDomain) }
-    static func ttl(_ duration: Duration) -> UInt32 { UInt32(truncatingIfNeeded: duration.nanoseconds / 1_000_000_000) }
-    private static func domain(_ text: String) -> String { DNSText.complete(text.lowercased()) }
+    func isOwn(_ name: String) -> Bool {
+        name.hasSuffix("." + domain) || name.hasSuffix("." + alternateDomain)
+    }
+
+    static func ttl(_ duration: Duration) -> UInt32 {
+        UInt32(truncatingIfNeeded: duration.nanoseconds / 1_000_000_000)
+    }
+
+    private static func domain(_ text: String) -> String {
+        DNSText.complete(text.lowercased())
+    }
 
     private static func recursor(_ text: String) -> String {
-        if let address = IPAddress(text) { return address.description(port: 53) }
-        if text.hasPrefix("[") { return text.contains("]:") ? text : text + ":53" }
+        if let address = IPAddress(text) {
+            return address.description(port: 53)
+        }
+        if text.hasPrefix("[") {
+            return text.contains("]:") ? text : text + ":53"
+        }
+
         return text.contains(":") ? text : text + ":53"
     }
 }
@@ -88,20 +103,34 @@ struct DNSTranslation {
     func port(of service: NodeService, named name: String = "") -> Int? {
         let standard = release.has(.namedPorts) ? service.defaultPort : service.port
         let port = name.isEmpty ? standard : service.ports?.first { $0.name.hasSameBytes(as: name) }?.port
-        guard usesWAN, port != nil, let tagged = service.taggedAddresses?["wan"]?.port, tagged != 0 else { return port }
+        guard usesWAN,
+            port != nil,
+            let tagged = service.taggedAddresses?["wan"]?.port,
+            tagged != 0
+        else {
+            return port
+        }
+
         return tagged
     }
 
     private func choose(_ plain: String, _ tagged: (String) -> String?) -> String {
         var plain = plain
-        var (v4, v6) = (tagged("lan_ipv4") ?? "", tagged("lan_ipv6") ?? "")
+        var v4 = tagged("lan_ipv4") ?? ""
+        var v6 = tagged("lan_ipv6") ?? ""
         if usesWAN {
             plain = tagged("wan") ?? plain
             v4 = tagged("wan_ipv4") ?? v4
             v6 = tagged("wan_ipv6") ?? v6
         }
-        if type != .a, !v6.isEmpty { return v6 }
-        if type != .aaaa, !v4.isEmpty { return v4 }
+
+        if type != .a, !v6.isEmpty {
+            return v6
+        }
+        if type != .aaaa, !v4.isEmpty {
+            return v4
+        }
+
         // Consul returns this address whatever its family. If the family does not match the question, no record is
         // made.
         return plain

@@ -17,13 +17,18 @@ struct DNSTrimming {
 
     func trim(_ reply: inout DNSMessage) {
         let trimmed = isTCP ? trimForTCP(&reply) : trimForUDP(&reply)
-        if trimmed && settings.dns.enableTruncate { reply.flags.insert(.truncated) }
+        if trimmed && settings.dns.enableTruncate {
+            reply.flags.insert(.truncated)
+        }
     }
 
     private func trimForTCP(_ reply: inout DNSMessage) -> Bool {
         let most = type == .srv ? 1024 : 4096
         let targets = reply.additionals.isEmpty ? nil : Targets(reply.additionals)
-        if reply.answers.count > most { reply.answers.removeLast(reply.answers.count - most) }
+        if reply.answers.count > most {
+            reply.answers.removeLast(reply.answers.count - most)
+        }
+
         let size = Self.largestTCPMessage
         return shorten(&reply, to: size, measuring: size, compresses: settings.compresses, targets)
     }
@@ -32,6 +37,7 @@ struct DNSTrimming {
         let count = reply.answers.count
         let size = min(max(Self.plainSize, payloadSize ?? 0), Self.largestDatagram)
         let targets = reply.additionals.isEmpty ? nil : Targets(reply.additionals)
+
         // If answers were removed for a client without EDNS, the size is measured without compression.
         var compresses = settings.compresses
         let most = min(Self.maxAnswersWithoutEDNS, settings.dns.udpAnswerLimit)
@@ -40,42 +46,67 @@ struct DNSTrimming {
             reply.answers.removeLast(count - most)
             targets?.removeUnneededAdditionals(in: &reply)
         }
+
         _ = shorten(&reply, to: size - Self.udpHeader, measuring: size, compresses: compresses, targets)
         return reply.answers.count < count
     }
 
     /// Removes answers from the end until the message fits. One that is far too long is cut in one step.
     private func shorten(
-        _ reply: inout DNSMessage, to limit: Int, measuring size: Int, compresses: Bool, _ targets: Targets?
+        _ reply: inout DNSMessage,
+        to limit: Int,
+        measuring size: Int,
+        compresses: Bool,
+        _ targets: Targets?
     ) -> Bool {
         var wasShortened = false
         while reply.answers.count > 1 {
             let length = DNSEncoder.length(of: reply, compresses: compresses)
-            if length <= limit { break }
+            if length <= limit {
+                break
+            }
+
             wasShortened = true
             reply.authorities = []
+
             if DNSEncoder.length(of: reply, compresses: compresses) - size > 100 {
                 let fitting = mostAnswers(of: reply, within: size, compresses: compresses, targets)
                 reply.answers.removeLast(reply.answers.count - fitting)
             } else {
                 reply.answers.removeLast()
             }
+
             targets?.removeUnneededAdditionals(in: &reply)
         }
+
         return wasShortened
     }
 
     /// Returns the number of answers that fit, found by binary search (`dnsBinaryTruncate`).
-    private func mostAnswers(of reply: DNSMessage, within size: Int, compresses: Bool, _ targets: Targets?) -> Int {
-        var (fitting, tooMany) = (0, reply.answers.count + 1)
+    private func mostAnswers(
+        of reply: DNSMessage,
+        within size: Int,
+        compresses: Bool,
+        _ targets: Targets?
+    ) -> Int {
+        var fitting = 0
+        var tooMany = reply.answers.count + 1
         var attempt = reply
         while tooMany - fitting > 1 {
             let middle = fitting + (tooMany - fitting) / 2
             attempt.answers = Array(reply.answers[..<middle])
             targets?.removeUnneededAdditionals(in: &attempt)
             let length = DNSEncoder.length(of: attempt, compresses: compresses)
-            if length > size { tooMany = middle } else if size - length < 10 { return middle } else { fitting = middle }
+
+            if length > size {
+                tooMany = middle
+            } else if size - length < 10 {
+                return middle
+            } else {
+                fitting = middle
+            }
         }
+
         return fitting
     }
 
@@ -86,7 +117,9 @@ struct DNSTrimming {
         init(_ additionals: [DNSRecord]) {
             for record in additionals {
                 let name = record.name.lowercased
-                if records[name] == nil { records[name] = record }
+                if records[name] == nil {
+                    records[name] = record
+                }
             }
         }
 
@@ -96,6 +129,7 @@ struct DNSTrimming {
             var resolved: Set<DNSName> = []
             for answer in reply.answers {
                 guard case .service(let service) = answer.data else { continue }
+
                 var target = service.target.lowercased
                 while resolved.insert(target).inserted, let record = records[target] {
                     kept.append(record)
@@ -103,6 +137,7 @@ struct DNSTrimming {
                     target = next.lowercased
                 }
             }
+
             reply.additionals = kept
         }
     }

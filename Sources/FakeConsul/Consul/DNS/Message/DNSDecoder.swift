@@ -15,6 +15,7 @@ struct DNSDecoder {
     init?(_ bytes: [UInt8]) {
         self.bytes = bytes
         guard bytes.count >= Self.headerSize else { return nil }
+
         message.id = uint16(at: 0)
         let bits = uint16(at: 2)
         message.flags = DNSMessage.Flags(rawValue: bits).intersection(.all)
@@ -32,15 +33,24 @@ struct DNSDecoder {
 
     /// Decodes everything after the header. A message may consist of its header only.
     mutating func decodeSections() throws(FormatError) {
-        if offset == bytes.count { return }
+        if offset == bytes.count {
+            return
+        }
+
         for _ in 0..<counts.questions {
-            if offset == bytes.count { break }
+            if offset == bytes.count {
+                break
+            }
             message.questions.append(try question())
         }
+
         message.answers = try records(counts.answers)
         message.authorities = try records(counts.authorities)
         message.additionals = try records(counts.additionals)
-        if let options = message.options { message.responseCode |= Int(options.ttl >> 20 & 0xff0) }
+
+        if let options = message.options {
+            message.responseCode |= Int(options.ttl >> 20 & 0xff0)
+        }
     }
 
     // MARK: Parts
@@ -57,9 +67,12 @@ struct DNSDecoder {
         var records: [DNSRecord] = []
         for _ in 0..<count {
             // The header announced too many records.
-            if offset == bytes.count { break }
+            if offset == bytes.count {
+                break
+            }
             records.append(try record())
         }
+
         return records
     }
 
@@ -70,10 +83,16 @@ struct DNSDecoder {
         let recordClass = try readUInt16(within: end)
         let ttl = try readUInt32(within: end)
         let length = Int(try readUInt16(within: end))
-        guard length <= end - offset else { throw FormatError("a record's data is longer than the message") }
+        guard length <= end - offset else {
+            throw FormatError("a record's data is longer than the message")
+        }
+
         let dataEnd = offset + length
         let data = length == 0 && type != .opt ? .other([]) : try data(of: type, until: dataEnd)
-        guard offset == dataEnd else { throw FormatError("a record's data has another length than it says") }
+        guard offset == dataEnd else {
+            throw FormatError("a record's data has another length than it says")
+        }
+
         var record = DNSRecord(name, type, ttl: ttl, data)
         record.recordClass = recordClass
         return record
@@ -81,18 +100,29 @@ struct DNSDecoder {
 
     private mutating func data(of type: DNSType, until end: Int) throws(FormatError) -> DNSRecord.Data {
         switch type {
-        case .a: return .address(try address(4, until: end))
-        case .aaaa: return .address(try address(16, until: end))
-        case .ns, .cname, .ptr: return .name(try name(within: end))
-        case .mx: return .mail(preference: try readUInt16(within: end), try name(within: end))
+        case .a:
+            return .address(try address(4, until: end))
+        case .aaaa:
+            return .address(try address(16, until: end))
+        case .ns, .cname, .ptr:
+            return .name(try name(within: end))
+        case .mx:
+            return .mail(preference: try readUInt16(within: end), try name(within: end))
         case .srv:
             return .service(
                 DNSService(
-                    priority: try readUInt16(within: end), weight: try readUInt16(within: end),
-                    port: try readUInt16(within: end), target: try name(within: end)))
-        case .soa: return .authority(try authority(until: end))
-        case .txt: return .texts(try texts(until: end))
-        case .opt: return .options(try options(until: end))
+                    priority: try readUInt16(within: end),
+                    weight: try readUInt16(within: end),
+                    port: try readUInt16(within: end),
+                    target: try name(within: end)
+                )
+            )
+        case .soa:
+            return .authority(try authority(until: end))
+        case .txt:
+            return .texts(try texts(until: end))
+        case .opt:
+            return .options(try options(until: end))
         default:
             defer { offset = end }
             return .other(Array(bytes[offset..<end]))
@@ -100,18 +130,26 @@ struct DNSDecoder {
     }
 
     private mutating func address(_ count: Int, until end: Int) throws(FormatError) -> IPAddress {
-        guard count <= end - offset, let address = IPAddress(bytes: bytes[offset..<(offset + count)]) else {
+        guard count <= end - offset,
+            let address = IPAddress(bytes: bytes[offset..<(offset + count)])
+        else {
             throw FormatError("an address is cut off")
         }
+
         offset += count
         return address
     }
 
     private mutating func authority(until end: Int) throws(FormatError) -> DNSAuthority {
         DNSAuthority(
-            server: try name(within: end), mailbox: try name(within: end), serial: try readUInt32(within: end),
-            refresh: try readUInt32(within: end), retry: try readUInt32(within: end),
-            expire: try readUInt32(within: end), minTTL: try readUInt32(within: end))
+            server: try name(within: end),
+            mailbox: try name(within: end),
+            serial: try readUInt32(within: end),
+            refresh: try readUInt32(within: end),
+            retry: try readUInt32(within: end),
+            expire: try readUInt32(within: end),
+            minTTL: try readUInt32(within: end)
+        )
     }
 
     private mutating func texts(until end: Int) throws(FormatError) -> [[UInt8]] {
@@ -122,6 +160,7 @@ struct DNSDecoder {
             offset = start + Int(bytes[offset])
             texts.append(Array(bytes[start..<offset]))
         }
+
         return texts
     }
 
@@ -135,6 +174,7 @@ struct DNSDecoder {
             offset += length
             options.append(code == DNSClientSubnet.code ? .subnet(try DNSClientSubnet(data)) : .other(code: code, data))
         }
+
         return options
     }
 
@@ -150,34 +190,45 @@ struct DNSDecoder {
         var references = 0
         while true {
             guard position < end else { throw FormatError("a name is cut off") }
+
             let length = Int(bytes[position])
             position += 1
+
             switch length & 0xc0 {
             case 0 where length == 0:
-                if references == 0 { offset = position }
+                if references == 0 {
+                    offset = position
+                }
                 return DNSName(wire: wire + [0])
             case 0:
                 guard length <= end - position else { throw FormatError("a label is cut off") }
-                guard wire.count + length + 1 < Self.longestName else { throw FormatError("a name is too long") }
+                guard wire.count + length + 1 < Self.longestName else {
+                    throw FormatError("a name is too long")
+                }
                 wire.append(UInt8(length))
                 wire += bytes[position..<(position + length)]
                 position += length
             case 0xc0:
                 guard position < end else { throw FormatError("a reference is cut off") }
-                if references == 0 { offset = position + 1 }
+                if references == 0 {
+                    offset = position + 1
+                }
                 references += 1
                 guard references <= Self.maxCompressionPointers else {
                     throw FormatError("too many references in a name")
                 }
                 position = (length ^ 0xc0) << 8 | Int(bytes[position])
-            default: throw FormatError("a label of an unknown kind")
+            default:
+                throw FormatError("a label of an unknown kind")
             }
         }
     }
 
     // MARK: Numbers
 
-    private func uint16(at index: Int) -> UInt16 { UInt16(bytes[index]) << 8 | UInt16(bytes[index + 1]) }
+    private func uint16(at index: Int) -> UInt16 {
+        UInt16(bytes[index]) << 8 | UInt16(bytes[index + 1])
+    }
 
     private mutating func readUInt16(within end: Int) throws(FormatError) -> UInt16 {
         guard end - offset >= 2 else { throw FormatError("a number is cut off") }
@@ -193,20 +244,24 @@ struct DNSDecoder {
 extension DNSClientSubnet {
     fileprivate init(_ data: [UInt8]) throws(FormatError) {
         guard data.count >= 4 else { throw FormatError("a client subnet is cut off") }
+
         family = UInt16(data[0]) << 8 | UInt16(data[1])
         sourceLength = data[2]
         scopeLength = data[3]
         let size: Int
+
         switch family {
         case 0 where sourceLength == 0: size = 4
         case 1 where sourceLength <= 32 && scopeLength <= 32: size = 4
         case 2 where sourceLength <= 128 && scopeLength <= 128: size = 16
         default: throw FormatError("a client subnet of an unknown kind")
         }
+
         let given = family == 0 ? [] : data.dropFirst(4).prefix(size)
         guard let address = IPAddress(bytes: given + Array(repeating: 0, count: size - given.count)) else {
             throw FormatError("a client subnet without an address")
         }
+
         self.address = address
     }
 }

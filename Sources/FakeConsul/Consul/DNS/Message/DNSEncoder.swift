@@ -12,7 +12,9 @@ struct DNSEncoder {
     /// A compression pointer has 14 bits.
     private static let reach = 1 << 14
 
-    private init(compresses: Bool) { self.compresses = compresses }
+    private init(compresses: Bool) {
+        self.compresses = compresses
+    }
 
     static func encode(_ message: DNSMessage, compresses: Bool) -> [UInt8]? {
         var encoder = DNSEncoder(compresses: compresses)
@@ -31,34 +33,50 @@ struct DNSEncoder {
         uint16(message.id)
         uint16(message.flags.rawValue | UInt16(message.opcode & 0xf) << 11 | UInt16(message.responseCode & 0xf))
         let records = [message.answers, message.authorities, message.additionals]
-        for count in [message.questions.count] + records.map(\.count) { uint16(UInt16(clamping: count)) }
+
+        for count in [message.questions.count] + records.map(\.count) {
+            uint16(UInt16(clamping: count))
+        }
+
         for question in message.questions {
             name(question.name, allowsPointer: true)
             uint16(question.type.rawValue)
             uint16(question.questionClass)
         }
-        for section in records { for record in section { write(record, responseCode: message.responseCode) } }
+
+        for section in records {
+            for record in section {
+                write(record, responseCode: message.responseCode)
+            }
+        }
     }
 
     private mutating func write(_ record: DNSRecord, responseCode: Int) {
         name(record.name, allowsPointer: true)
         uint16(record.type.rawValue)
         uint16(record.recordClass)
+
         // The first byte of an OPT record's TTL has the upper bits of the response code.
         uint32(record.type == .opt ? record.ttl & 0x00ff_ffff | UInt32(responseCode & 0xff0) << 20 : record.ttl)
         let start = bytes.count
         uint16(0)
         write(record.data, of: record.type)
         let length = bytes.count - start - 2
-        if length > 65535 { isSound = false }
+
+        if length > 65535 {
+            isSound = false
+        }
+
         bytes[start] = UInt8(truncatingIfNeeded: length >> 8)
         bytes[start + 1] = UInt8(truncatingIfNeeded: length)
     }
 
     private mutating func write(_ data: DNSRecord.Data, of type: DNSType) {
         switch data {
-        case .address(let address): bytes += type == .aaaa ? address.sixteenBytes : address.bytes
-        case .name(let name): self.name(name, allowsPointer: true)
+        case .address(let address):
+            bytes += type == .aaaa ? address.sixteenBytes : address.bytes
+        case .name(let name):
+            self.name(name, allowsPointer: true)
         case .service(let service):
             uint16(service.priority)
             uint16(service.weight)
@@ -67,18 +85,26 @@ struct DNSEncoder {
         case .authority(let zone):
             name(zone.server, allowsPointer: true)
             name(zone.mailbox, allowsPointer: true)
-            for number in [zone.serial, zone.refresh, zone.retry, zone.expire, zone.minTTL] { uint32(number) }
+            for number in [zone.serial, zone.refresh, zone.retry, zone.expire, zone.minTTL] {
+                uint32(number)
+            }
         case .texts(let texts):
             for text in texts {
-                if text.count > 255 { isSound = false }
+                if text.count > 255 {
+                    isSound = false
+                }
                 bytes.append(UInt8(clamping: text.count))
                 bytes += text
             }
         case .mail(let preference, let name):
             uint16(preference)
             self.name(name, allowsPointer: true)
-        case .options(let options): for option in options { write(option) }
-        case .other(let other): bytes += other
+        case .options(let options):
+            for option in options {
+                write(option)
+            }
+        case .other(let other):
+            bytes += other
         }
     }
 
@@ -100,11 +126,15 @@ struct DNSEncoder {
     }
 
     private mutating func name(_ name: DNSName, allowsPointer: Bool) {
-        if !name.isSound { isSound = false }
+        if !name.isSound {
+            isSound = false
+        }
+
         guard compresses else {
-            bytes += name.wire;
+            bytes += name.wire
             return
         }
+
         let base = bytes.count
         for start in name.labelStarts {
             let rest = name.wire[start...]
@@ -114,8 +144,12 @@ struct DNSEncoder {
                 uint16(0xc000 | place)
                 return
             }
-            if base + start < Self.reach { known[rest] = UInt16(base + start) }
+
+            if base + start < Self.reach {
+                known[rest] = UInt16(base + start)
+            }
         }
+
         bytes += name.wire
     }
 
@@ -137,12 +171,18 @@ extension DNSClientSubnet {
         let count = (Int(sourceLength) + 7) / 8
         var bytes = Array(all.prefix(count))
         let rest = Int(sourceLength) % 8
-        if rest > 0, !bytes.isEmpty { bytes[bytes.count - 1] &= 0xff << UInt8(8 - rest) }
+
+        if rest > 0, !bytes.isEmpty {
+            bytes[bytes.count - 1] &= 0xff << UInt8(8 - rest)
+        }
+
         return bytes
     }
 }
 
 extension IPAddress {
     /// The address as IPv6. An IPv4 address is mapped: `::ffff:10.0.0.1`.
-    fileprivate var sixteenBytes: [UInt8] { v4 == nil ? bytes : Array(repeating: 0, count: 10) + [0xff, 0xff] + bytes }
+    fileprivate var sixteenBytes: [UInt8] {
+        v4 == nil ? bytes : Array(repeating: 0, count: 10) + [0xff, 0xff] + bytes
+    }
 }

@@ -39,9 +39,11 @@ struct DNSMessage: Hashable, Sendable {
         id = request.id
         opcode = request.opcode
         flags = .response
+
         if opcode == DNSOpcode.query {
             flags.formUnion(request.flags.intersection([.recursionDesired, .checkingDisabled]))
         }
+
         questions = Array(request.questions.prefix(1))
     }
 
@@ -52,7 +54,9 @@ struct DNSMessage: Hashable, Sendable {
 
     var clientSubnet: DNSClientSubnet? {
         guard case .options(let all)? = options?.data else { return nil }
-        for case .subnet(let subnet) in all { return subnet }
+        for case .subnet(let subnet) in all {
+            return subnet
+        }
         return nil
     }
 
@@ -110,16 +114,23 @@ struct DNSRecord: Hashable, Sendable {
 
     private var dataText: String {
         switch data {
-        case .address(let address): address.description
-        case .name(let name): name.text
-        case .service(let service): "\(service.priority) \(service.weight) \(service.port) \(service.target.text)"
+        case .address(let address):
+            address.description
+        case .name(let name):
+            name.text
+        case .service(let service):
+            "\(service.priority) \(service.weight) \(service.port) \(service.target.text)"
         case .authority(let zone):
             "\(zone.server.text) \(zone.mailbox.text) \(zone.serial) \(zone.refresh) \(zone.retry) "
                 + "\(zone.expire) \(zone.minTTL)"
-        case .texts(let texts): texts.map { String(decoding: $0, as: UTF8.self) }.joined(separator: " ")
-        case .mail(let preference, let name): "\(preference) \(name.text)"
-        case .options(let options): "\(options.count) options"
-        case .other(let bytes): "\\# \(bytes.count)"
+        case .texts(let texts):
+            texts.map { String(decoding: $0, as: UTF8.self) }.joined(separator: " ")
+        case .mail(let preference, let name):
+            "\(preference) \(name.text)"
+        case .options(let options):
+            "\(options.count) options"
+        case .other(let bytes):
+            "\\# \(bytes.count)"
         }
     }
 }
@@ -175,8 +186,19 @@ struct DNSType: RawRepresentable, Hashable, Sendable {
     var name: String { Self.names.first { $0.type == self }?.name ?? "TYPE\(rawValue)" }
 
     private static let names: [(name: String, type: DNSType)] = [
-        ("A", .a), ("NS", .ns), ("CNAME", .cname), ("SOA", .soa), ("PTR", .ptr), ("MX", .mx), ("TXT", .txt),
-        ("AAAA", .aaaa), ("SRV", .srv), ("OPT", .opt), ("DS", .ds), ("AXFR", .axfr), ("ANY", .any),
+        ("A", .a),
+        ("NS", .ns),
+        ("CNAME", .cname),
+        ("SOA", .soa),
+        ("PTR", .ptr),
+        ("MX", .mx),
+        ("TXT", .txt),
+        ("AAAA", .aaaa),
+        ("SRV", .srv),
+        ("OPT", .opt),
+        ("DS", .ds),
+        ("AXFR", .axfr),
+        ("ANY", .any),
     ]
 }
 

@@ -28,7 +28,11 @@ struct DNSName: Hashable, Sendable {
                 label = []
             }
         }
-        if !label.isEmpty { isSound = Self.append(label, to: &wire) && isSound }
+
+        if !label.isEmpty {
+            isSound = Self.append(label, to: &wire) && isSound
+        }
+
         self.wire = wire + [0]
         self.isSound = isSound || text == "."
     }
@@ -36,13 +40,19 @@ struct DNSName: Hashable, Sendable {
     var isRoot: Bool { wire.count == 1 }
 
     var text: String {
-        if isRoot { return "." }
+        if isRoot {
+            return "."
+        }
+
         var bytes: [UInt8] = []
         bytes.reserveCapacity(wire.count + 8)
         forEachLabel { label in
-            for byte in label { Self.escape(byte, into: &bytes) }
+            for byte in label {
+                Self.escape(byte, into: &bytes)
+            }
             bytes.append(UInt8(ascii: "."))
         }
+
         return String(decoding: bytes, as: UTF8.self)
     }
 
@@ -50,9 +60,12 @@ struct DNSName: Hashable, Sendable {
         var labels: [String] = []
         forEachLabel { label in
             var bytes: [UInt8] = []
-            for byte in label { Self.escape(byte, into: &bytes) }
+            for byte in label {
+                Self.escape(byte, into: &bytes)
+            }
             labels.append(String(decoding: bytes, as: UTF8.self))
         }
+
         return labels
     }
 
@@ -64,7 +77,9 @@ struct DNSName: Hashable, Sendable {
     }
 
     private static func append(_ label: [UInt8], to wire: inout [UInt8]) -> Bool {
-        if label.isEmpty { return false }
+        if label.isEmpty {
+            return false
+        }
         wire.append(UInt8(min(label.count, longestLabel)))
         wire += label.prefix(longestLabel)
         return label.count <= longestLabel
@@ -80,6 +95,7 @@ struct DNSName: Hashable, Sendable {
             starts.append(index)
             index += Int(wire[index]) + 1
         }
+
         return starts
     }
 
@@ -97,8 +113,10 @@ struct DNSName: Hashable, Sendable {
         case UInt8(ascii: "."), UInt8(ascii: " "), UInt8(ascii: "'"), UInt8(ascii: "@"), UInt8(ascii: ";"),
             UInt8(ascii: "("), UInt8(ascii: ")"), UInt8(ascii: "\""), UInt8(ascii: "\\"):
             bytes += [UInt8(ascii: "\\"), byte]
-        case 0x21...0x7e: bytes.append(byte)
-        default: bytes += [UInt8(ascii: "\\"), 0x30 + byte / 100, 0x30 + byte / 10 % 10, 0x30 + byte % 10]
+        case 0x21...0x7e:
+            bytes.append(byte)
+        default:
+            bytes += [UInt8(ascii: "\\"), 0x30 + byte / 100, 0x30 + byte / 10 % 10, 0x30 + byte % 10]
         }
     }
 }
@@ -110,15 +128,18 @@ enum DNSEscapes {
         var bytes: [(byte: UInt8, isEscaped: Bool)] = []
         bytes.reserveCapacity(source.count)
         var index = 0
+
         while index < source.count {
             guard source[index] == UInt8(ascii: "\\") else {
                 bytes.append((source[index], false))
                 index += 1
                 continue
             }
+
             index += 1
             // A backslash at the very end is ignored.
             guard index < source.count else { break }
+
             if let decimal = decimal(source[index...]) {
                 bytes.append((decimal, true))
                 index += 3
@@ -127,6 +148,7 @@ enum DNSEscapes {
                 index += 1
             }
         }
+
         return bytes
     }
 
@@ -147,7 +169,9 @@ enum DNSText {
     }
 
     /// A server whose node name has other characters gets no NS record (`consul agent/dns InvalidNameRe`).
-    static func isFit(_ name: String) -> Bool { name.utf8.allSatisfy(AgentConfiguration.isHostNameByte) }
+    static func isFit(_ name: String) -> Bool {
+        name.utf8.allSatisfy(AgentConfiguration.isHostNameByte)
+    }
 
     /// Returns `key=value` (RFC 1464), or only the value if the key begins with `rfc1035-`.
     static func meta(_ key: String, _ value: String) -> [UInt8] {
@@ -160,17 +184,24 @@ enum DNSText {
         let leading = key.prefix { $0 == 0x20 }.count
         let trailing = leading == key.count ? 0 : key.reversed().prefix { $0 == 0x20 }.count
         var bytes: [UInt8] = []
+
         for (index, byte) in key.enumerated() {
             let isOuterSpace = index < leading || index >= key.count - trailing
             let isSpecial = byte == UInt8(ascii: "`") || byte == UInt8(ascii: "=")
-            if isSpecial || isOuterSpace { bytes.append(UInt8(ascii: "`")) }
+            if isSpecial || isOuterSpace {
+                bytes.append(UInt8(ascii: "`"))
+            }
             bytes.append(byte)
         }
+
         bytes.append(UInt8(ascii: "="))
         for byte in value.utf8 {
-            if byte == UInt8(ascii: "`") { bytes.append(byte) }
+            if byte == UInt8(ascii: "`") {
+                bytes.append(byte)
+            }
             bytes.append(byte)
         }
+
         return String(decoding: bytes, as: UTF8.self)
     }
 }
@@ -181,7 +212,10 @@ enum DNSReverse {
         if address.v4 != nil {
             return address.bytes.reversed().map { String($0) }.joined(separator: ".") + ".in-addr.arpa."
         }
-        let digits = address.bytes.reversed().flatMap { [Hex.digit($0 & 0xf), 0x2e, Hex.digit($0 >> 4), 0x2e] }
+
+        let digits = address.bytes.reversed().flatMap {
+            [Hex.digit($0 & 0xf), 0x2e, Hex.digit($0 >> 4), 0x2e]
+        }
         return String(decoding: digits, as: UTF8.self) + "ip6.arpa."
     }
 
@@ -192,11 +226,16 @@ enum DNSReverse {
             let address = IPAddress(parts.reversed().joined(separator: "."))
             return address?.v4 == nil ? nil : address?.description
         }
+
         guard name.hasSuffix(".ip6.arpa.") else { return nil }
+
         let nibbles = name.dropLast(".ip6.arpa.".utf8.count).split(separator: ".", omittingEmptySubsequences: false)
         guard nibbles.count <= 64 else { return nil }
+
         let reversed = Array(nibbles.reversed())
-        let groups = stride(from: 0, to: reversed.count / 4 * 4, by: 4).map { reversed[$0..<($0 + 4)].joined() }
+        let groups = stride(from: 0, to: reversed.count / 4 * 4, by: 4).map {
+            reversed[$0..<($0 + 4)].joined()
+        }
         return IPAddress(groups.joined(separator: ":"))?.description
     }
 }

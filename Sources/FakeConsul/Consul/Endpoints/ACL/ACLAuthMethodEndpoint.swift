@@ -3,7 +3,8 @@
 /// Auth methods (`consul agent/acl_endpoint.go`, `agent/consul/acl_endpoint.go`).
 enum ACLAuthMethodEndpoint: Endpoint {
     static let routes = [
-        Route("/v1/acl/auth-methods", (.get, list)), Route("/v1/acl/auth-method", (.put, set)),
+        Route("/v1/acl/auth-methods", (.get, list)),
+        Route("/v1/acl/auth-method", (.put, set)),
         Route("/v1/acl/auth-method/", (.get, read), (.put, set), (.delete, delete)),
     ]
 
@@ -11,7 +12,11 @@ enum ACLAuthMethodEndpoint: Endpoint {
         try call.aclList(.authMethod) { view in
             let methods = view.store.acl.authMethods
             return .json(index: methods.index) { json in
-                json.array { json in for method in methods.all { method.writeStub(to: &json) } }
+                json.array { json in
+                    for method in methods.all {
+                        method.writeStub(to: &json)
+                    }
+                }
             }
         }
     }
@@ -26,12 +31,14 @@ enum ACLAuthMethodEndpoint: Endpoint {
         let name = call.tailText
         try call.refuseNamespaces()
         var asked: ACLAuthMethod = try call.decodeACL("AuthMethod decoding failed")
+
         if !name.isEmpty {
             guard asked.name.isEmpty || asked.name == name else {
                 throw .badRequest("AuthMethod Name in URL and payload do not match")
             }
             asked.name = name
         }
+
         try call.requireLocalTokens()
         let method = asked
         return call.aclWrite("authmethod", in: call.datacenter) { (view) throws(ConsulError) in
@@ -41,7 +48,9 @@ enum ACLAuthMethodEndpoint: Endpoint {
                 guard let response = view.fetched[source.request] else { return .fetch(source.request) }
                 _ = try attempt(JWTAuthMethod.check(source, response: response), invalid)
             }
-            let (key, store) = (method.key, view.store)
+
+            let key = method.key
+            let store = view.store
             return .change(ACLCommand(kind: .authMethod, authMethods: [method])) {
                 .json(store.acl.authMethods[key] ?? ACLAuthMethod())
             }
@@ -49,55 +58,85 @@ enum ACLAuthMethodEndpoint: Endpoint {
     }
 
     /// Returns the method if it passes Consul's checks (`AuthMethodSet`), apart from those of its `Config`.
-    private static func checked(_ method: ACLAuthMethod, _ view: LeaderView) throws(ConsulError) -> ACLAuthMethod {
+    private static func checked(
+        _ method: ACLAuthMethod,
+        _ view: LeaderView
+    ) throws(ConsulError) -> ACLAuthMethod {
         guard !method.name.isEmpty else { throw .internal("Invalid Auth Method: no Name is set") }
         guard ACLNames.isAuthMethod(method.name) else {
             throw .internal("Invalid Auth Method: invalid Name. Only alphanumeric characters, '-' and '_' are allowed")
         }
+
         var method = method
         if let known = view.store.acl.authMethod(named: method.name) {
-            if method.type.isEmpty { method.type = known.type }
-            guard method.type == known.type else { throw .internal("the Type field of an Auth Method is immutable") }
+            if method.type.isEmpty {
+                method.type = known.type
+            }
+            guard method.type == known.type else {
+                throw .internal("the Type field of an Auth Method is immutable")
+            }
         }
+
         guard AuthMethodKind.types.contains(method.type) else {
             let types = AuthMethodKind.types.joined(separator: " ")
             throw .internal("Invalid Auth Method: Type should be one of: [\(types)]")
         }
+
         try validate(maxTokenTTL: method.maxTokenTTL)
         let release = view.agent.identity.release
-        if release.has(.tokenNames) { try completeNameFormat(of: &method, release) }
+        if release.has(.tokenNames) {
+            try completeNameFormat(of: &method, release)
+        }
+
         try validate(locality: method.tokenLocality, isPrimary: view.agent.requests.acl.isPrimary)
         return method
     }
 
-    private static func completeNameFormat(of method: inout ACLAuthMethod, _ release: ConsulRelease) throws(ConsulError)
-    {
+    private static func completeNameFormat(
+        of method: inout ACLAuthMethod,
+        _ release: ConsulRelease
+    ) throws(ConsulError) {
         var claims = StringMap()
         if release.has(.claimsInNames) {
             let rest = method.tokenNameFormat.drop { $0 == " " }
             method.tokenNameFormat = String(rest.dropLast(rest.reversed().prefix { $0 == " " }.count))
             claims = (try? AuthMethodKind(method, release))?.blankIdentity.variables ?? claims
         }
-        if method.tokenNameFormat.isEmpty { method.tokenNameFormat = "${auth_method_type}-${auth_method_name}" }
-        _ = try attempt(method.tokenName(with: claims)) { .internal("Failed to validate token-format-name: " + $0) }
+
+        if method.tokenNameFormat.isEmpty {
+            method.tokenNameFormat = "${auth_method_type}-${auth_method_name}"
+        }
+
+        _ = try attempt(method.tokenName(with: claims)) {
+            .internal("Failed to validate token-format-name: " + $0)
+        }
     }
 
     private static func validate(maxTokenTTL ttl: Duration) throws(ConsulError) {
         guard ttl != .zero else { return }
-        let (least, most) = (ACLTokenWriter.leastTTL, ACLTokenWriter.mostTTL)
+
+        let least = ACLTokenWriter.leastTTL
+        let most = ACLTokenWriter.mostTTL
         let asked = GoDuration.format(ttl)
-        if ttl > most { throw .internal("MaxTokenTTL \(asked) cannot be more than \(GoDuration.format(most))") }
-        if ttl < least { throw .internal("MaxTokenTTL \(asked) cannot be less than \(GoDuration.format(least))") }
+        if ttl > most {
+            throw .internal("MaxTokenTTL \(asked) cannot be more than \(GoDuration.format(most))")
+        }
+        if ttl < least {
+            throw .internal("MaxTokenTTL \(asked) cannot be less than \(GoDuration.format(least))")
+        }
     }
 
     private static func validate(locality: String, isPrimary: Bool) throws(ConsulError) {
         switch locality {
-        case "local", "": break
+        case "local", "":
+            break
         case "global":
             try refuse(
                 if: !isPrimary,
-                .internal("Invalid Auth Method: TokenLocality 'global' can only be used in the primary datacenter"))
-        default: throw .internal("Invalid Auth Method: TokenLocality should be one of 'local' or 'global'")
+                .internal("Invalid Auth Method: TokenLocality 'global' can only be used in the primary datacenter")
+            )
+        default:
+            throw .internal("Invalid Auth Method: TokenLocality should be one of 'local' or 'global'")
         }
     }
 
@@ -111,7 +150,8 @@ enum ACLAuthMethodEndpoint: Endpoint {
 /// Binding rules (`consul agent/acl_endpoint.go`, `agent/consul/acl_endpoint.go`).
 enum ACLBindingRuleEndpoint: Endpoint {
     static let routes = [
-        Route("/v1/acl/binding-rules", (.get, list)), Route("/v1/acl/binding-rule", (.put, set)),
+        Route("/v1/acl/binding-rules", (.get, list)),
+        Route("/v1/acl/binding-rule", (.put, set)),
         Route("/v1/acl/binding-rule/", (.get, read), (.put, set), (.delete, delete)),
     ]
 
@@ -137,6 +177,7 @@ enum ACLBindingRuleEndpoint: Endpoint {
         guard asked.id.isEmpty || asked.id == id else {
             throw .badRequest("BindingRule ID in URL and payload do not match")
         }
+
         asked.id = id
         try call.requireLocalTokens()
         let rule = asked
@@ -145,6 +186,7 @@ enum ACLBindingRuleEndpoint: Endpoint {
             if rule.id.isEmpty {
                 rule.id = view.newID { $0.acl.bindingRules[.uuid($1)] != nil || ACLUUID.isReserved($1) }
             }
+
             let release = view.agent.identity.release
             if let method = view.store.acl.authMethod(named: rule.authMethod),
                 let source = try AuthMethodKind.loaded(method, release).remoteSource,
@@ -152,35 +194,52 @@ enum ACLBindingRuleEndpoint: Endpoint {
             {
                 return .fetch(source.request)
             }
+
             try validate(rule, in: view.store.acl, release)
-            let (key, store) = (rule.key, view.store)
+            let key = rule.key
+            let store = view.store
             return .change(ACLCommand(kind: .bindingRule, bindingRules: [rule])) {
                 .json(store.acl.bindingRules[key] ?? ACLBindingRule())
             }
         }
     }
 
-    private static func identified(_ rule: ACLBindingRule, in acl: ACLTables) throws(ConsulError) -> ACLBindingRule {
+    private static func identified(
+        _ rule: ACLBindingRule,
+        in acl: ACLTables
+    ) throws(ConsulError) -> ACLBindingRule {
         var rule = rule
         guard !rule.id.isEmpty else { return rule }
         guard UUIDText.isValid(rule.id) else { throw .internal("Binding Rule ID invalid UUID") }
         guard let known = acl.bindingRules[.uuid(rule.id)] else {
             throw .internal("cannot find binding rule \(rule.id)")
         }
-        if rule.authMethod.isEmpty { rule.authMethod = known.authMethod }
+
+        if rule.authMethod.isEmpty {
+            rule.authMethod = known.authMethod
+        }
+
         try refuse(
-            if: rule.authMethod != known.authMethod, .internal("the AuthMethod field of an Binding Rule is immutable"))
+            if: rule.authMethod != known.authMethod,
+            .internal("the AuthMethod field of an Binding Rule is immutable")
+        )
+
         return rule
     }
 
     /// Throws if the rule fails Consul's checks (`BindingRuleSet`).
-    private static func validate(_ rule: ACLBindingRule, in acl: ACLTables, _ release: ConsulRelease)
-        throws(ConsulError)
-    {
-        guard !rule.authMethod.isEmpty else { throw .internal("Invalid Binding Rule: no AuthMethod is set") }
+    private static func validate(
+        _ rule: ACLBindingRule,
+        in acl: ACLTables,
+        _ release: ConsulRelease
+    ) throws(ConsulError) {
+        guard !rule.authMethod.isEmpty else {
+            throw .internal("Invalid Binding Rule: no AuthMethod is set")
+        }
         guard let method = acl.authMethod(named: rule.authMethod) else {
             throw .internal("cannot find auth method with name \(GoQuote.quote(rule.authMethod))")
         }
+
         let blank = try AuthMethodKind.loaded(method, release).blankIdentity
         try attempt(blank.validate(selector: rule.selector)) {
             .internal("invalid Binding Rule: Selector is invalid: " + $0)
@@ -190,6 +249,7 @@ enum ACLBindingRuleEndpoint: Endpoint {
         guard rule.bindVars == nil || rule.bindType == ACLBindingRule.BindType.templatedPolicy.rawValue else {
             throw .internal("invalid Binding Rule: BindVars cannot be set when bind type is not templated-policy.")
         }
+
         let kind = GoQuote.quote(rule.bindType)
         let refusal = "Invalid Binding Rule: "
         let isNewer = release.has(.templatedPolicies)
@@ -197,6 +257,7 @@ enum ACLBindingRuleEndpoint: Endpoint {
             let place = isNewer ? "invalid BindName or BindVars: invalid Binding Rule: " : ""
             throw .internal("\(refusal)\(place)unknown BindType \(kind)")
         }
+
         let sample = StringMap(blank.variables.keys.map { (key: $0, value: "fake") })
         let place = isNewer ? "invalid BindName or BindVars: failed to validate bindType \(kind): " : ""
         _ = try attempt(rule.filled(as: type, with: sample, release, atLogin: false)) {

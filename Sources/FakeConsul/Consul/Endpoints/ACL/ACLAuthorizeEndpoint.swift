@@ -10,26 +10,44 @@ enum ACLAuthorizeEndpoint: Endpoint {
         try call.requireACLs()
         let questions = try call.decodeACL("Failed to decode request body") { body throws(JSONError) in
             try JSONObjectReader.readList(
-                JSONParser.parse(body), type: "[]structs.ACLAuthorizationRequest",
+                JSONParser.parse(body),
+                type: "[]structs.ACLAuthorizationRequest",
                 of: .plain("structs.ACLAuthorizationRequest")
             ) { ACLQuestion(&$0) }
         }
+
         try refuse(
-            if: questions.count > limit, .badRequest("Refusing to process more than \(limit) authorizations at once"))
-        if questions.isEmpty { return .reply(.json([ACLQuestion]())) }
+            if: questions.count > limit,
+            .badRequest("Refusing to process more than \(limit) authorizations at once")
+        )
+
+        if questions.isEmpty {
+            return .reply(.json([ACLQuestion]()))
+        }
+
         guard call.datacenter != call.agent.identity.datacenter else {
             return .agent(as: call.token) { (view) throws(ConsulError) in
                 let authorizer = try view.authorizer()
                 do throws(ConsulError) {
                     return .json(
-                        try questions.map { question throws(ConsulError) in try question.asked(of: authorizer) })
-                } catch { throw .badRequest(error.message) }
+                        try questions.map { question throws(ConsulError) in
+                            try question.asked(of: authorizer)
+                        }
+                    )
+                } catch {
+                    throw .badRequest(error.message)
+                }
             }
         }
+
         let options = QueryOptions(datacenter: call.datacenter, token: call.token, consistency: .stale)
         return .read(Read(options: options, isPlain: true)) { (view) throws(ConsulError) in
             let authorizer = try view.authorizer()
-            return .json(try questions.map { (question) throws(ConsulError) in try question.asked(of: authorizer) })
+            return .json(
+                try questions.map { (question) throws(ConsulError) in
+                    try question.asked(of: authorizer)
+                }
+            )
         }
     }
 }
@@ -57,10 +75,17 @@ struct ACLQuestion: Sendable, JSONWritable {
 
     /// Returns the question with the authorizer's answer (`consul acl/authorizer.go Enforce`).
     func asked(of authorizer: Authorizer) throws(ConsulError) -> ACLQuestion {
-        guard let resource else { throw .internal("Invalid ACL resource requested: \(GoQuote.quote(kind))") }
+        guard let resource else {
+            throw .internal("Invalid ACL resource requested: \(GoQuote.quote(kind))")
+        }
+
         let isPrefix = kind == "key" && access.equalsIgnoringASCIICase("write-prefix")
-        guard let asked = isPrefix ? .write : ACLAccess(rawValue: access.lowercased()), asked != .list || kind == "key"
-        else { throw .internal("Invalid access level for \(kind) resource: \(access)") }
+        guard let asked = isPrefix ? .write : ACLAccess(rawValue: access.lowercased()),
+            asked != .list || kind == "key"
+        else {
+            throw .internal("Invalid access level for \(kind) resource: \(access)")
+        }
+
         var answer = self
         answer.isAllowed = authorizer.allows(asked, isPrefix ? .keyPrefix(KVKey(segment)) : resource)
         return answer

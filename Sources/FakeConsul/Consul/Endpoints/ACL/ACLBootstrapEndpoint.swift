@@ -3,7 +3,8 @@
 /// The first management token, and the state of replication (`consul agent/acl_endpoint.go`).
 enum ACLBootstrapEndpoint: Endpoint {
     static let routes = [
-        Route("/v1/acl/bootstrap", (.put, bootstrap)), Route("/v1/acl/replication", (.get, replication)),
+        Route("/v1/acl/bootstrap", (.put, bootstrap)),
+        Route("/v1/acl/replication", (.get, replication)),
     ]
 
     private static func bootstrap(_ call: Call) throws(ConsulError) -> Operation {
@@ -11,11 +12,17 @@ enum ACLBootstrapEndpoint: Endpoint {
         let secret = call.request.contentLength > 0 ? try secret(in: call) : ""
         var write = Write(datacenter: call.agent.identity.datacenter, token: "") { (view) throws(ConsulError) in
             guard view.agent.requests.acl.isPrimary else { throw .internal("ACL support disabled") }
+
             let resetIndex = try view.previousBootstrapIndex()
             let accessor = view.store.acl.newTokenID(&view.random)
             let secret = try secret.isEmpty ? view.store.acl.newTokenID(&view.random) : checked(secret, view)
             let token = ACLToken.management(
-                accessor: accessor, secret: secret, description: "Bootstrap Token (Global Management)", at: view.now)
+                accessor: accessor,
+                secret: secret,
+                description: "Bootstrap Token (Global Management)",
+                at: view.now
+            )
+
             let store = view.store
             return .change(ACLCommand(tokens: [token], resetIndex: resetIndex)) {
                 let stored = store.acl.token(secret: token.secretID) ?? token
@@ -27,10 +34,13 @@ enum ACLBootstrapEndpoint: Endpoint {
                 }
             }
         }
+
         write.rewords = { error in
             error.message.contains("ACL bootstrap no longer allowed")
-                ? ConsulError(.forbidden, "Permission denied: " + error.message) : error
+                ? ConsulError(.forbidden, "Permission denied: " + error.message)
+                : error
         }
+
         return .write(write)
     }
 
@@ -51,7 +61,12 @@ enum ACLBootstrapEndpoint: Endpoint {
     private static func replication(_ call: Call) throws(ConsulError) -> Operation {
         try call.requireACLs()
         let asked = try call.queryOptions()
-        let options = QueryOptions(datacenter: asked.datacenter, token: asked.token, consistency: .consistent)
+        let options = QueryOptions(
+            datacenter: asked.datacenter,
+            token: asked.token,
+            consistency: .consistent
+        )
+
         return .read(Read(options: options, isPlain: true)) { view in
             .json(view.server.leadership?.aclReplicator?.status ?? ACLReplicationStatus())
         }
@@ -62,6 +77,7 @@ extension LeaderView {
     /// Returns the index of the previous bootstrap, or 0. Throws if no reset file of the administrator allows another.
     fileprivate func previousBootstrapIndex() throws(ConsulError) -> UInt64 {
         guard let bootstrapped = store.acl.bootstrapIndex else { return 0 }
+
         let asked = cluster.takeBootstrapReset(of: agent, matching: bootstrapped)
         guard let asked, asked != 0 else {
             throw .internal("ACL bootstrap no longer allowed (reset index: \(bootstrapped))")
@@ -69,6 +85,7 @@ extension LeaderView {
         guard asked == bootstrapped else {
             throw .internal("Invalid bootstrap reset index (specified \(asked), reset index: \(bootstrapped))")
         }
+
         return asked
     }
 }
@@ -85,12 +102,21 @@ enum AgentTokenEndpoint: Endpoint {
         return .work(as: call.token) { (view, done) throws(ConsulError) in
             let agent = view.agent
             try view.authorizer().require(.write, .agent(agent.identity.nodeName))
-            if let fault { throw Call.undecodable(fault.goText) }
+
+            if let fault {
+                throw Call.undecodable(fault.goText)
+            }
+
             let shape = JSONStruct.plain("api.AgentToken")
-            let token = try attempt(JSONObjectReader.read(body, shape) { $0.string("Token") }, Call.undecodable)
+            let token = try attempt(
+                JSONObjectReader.read(body, shape) { $0.string("Token") },
+                Call.undecodable
+            )
+
             guard let kind = AgentTokens.Kind(target, agent.identity.release) else {
                 throw .notFound("Token \(GoQuote.quote(target)) is unknown")
             }
+
             view.cluster.setToken(kind, to: token, of: agent)
             let line = AgentLog.Line("agent", "Updated agent's ACL token", ["token": target])
             view.cluster.log(.info, line, of: agent)

@@ -10,11 +10,13 @@ enum ACLLoginEndpoint: Endpoint {
         let asked = try call.decodeACL("Failed to decode request body") { body throws(JSONError) in
             try JSONObjectReader.read(body, .plain("structs.ACLLoginParams")) { object in
                 (
-                    authMethod: object.string("AuthMethod"), bearerToken: object.string("BearerToken"),
+                    authMethod: object.string("AuthMethod"),
+                    bearerToken: object.string("BearerToken"),
                     meta: object.stringMap("Meta") ?? [:]
                 )
             }
         }
+
         try call.requireLocalTokens()
         // A login uses no ACL token, not even the agent's default.
         return .write(Write(datacenter: call.datacenter, token: "", metric: MetricsKey(.aclLogin))) {
@@ -23,19 +25,28 @@ enum ACLLoginEndpoint: Endpoint {
                 let name = GoQuote.quote(asked.authMethod)
                 throw ConsulError(.forbidden, "ACL not found: auth method \(name) not found")
             }
+
             let agent = view.agent.identity
             let identity: VerifiedIdentity
             switch try view.identity(of: asked.bearerToken, by: method) {
             case .done(let verified): identity = verified
             case .needs(let request): return .fetch(request)
             }
-            let binder = ACLBinder(acl: view.store.acl, datacenter: agent.datacenter, release: agent.release)
+
+            let binder = ACLBinder(
+                acl: view.store.acl,
+                datacenter: agent.datacenter,
+                release: agent.release
+            )
+
             var token = try binder.token(for: identity, by: method)
             token.description = description(asked.meta)
+
             if agent.release.has(.tokenNames), !method.tokenNameFormat.isEmpty {
                 let claims = agent.release.has(.claimsInNames) ? identity.variables : StringMap()
                 token.name = try attempt(method.tokenName(with: claims)) + "-\(view.random.next())"
             }
+
             let created = try view.tokenWriter.created(token, byLogin: true, random: &view.random)
             return store(created, in: view.store)
         }
@@ -70,12 +81,20 @@ enum ACLLoginEndpoint: Endpoint {
     }
 
     private static func ending(_ token: String, datacenter: String) -> Write {
-        Write(datacenter: datacenter, token: token, metric: MetricsKey(.aclLogout)) { (view) throws(ConsulError) in
+        Write(
+            datacenter: datacenter,
+            token: token,
+            metric: MetricsKey(.aclLogout)
+        ) { (view) throws(ConsulError) in
             guard let known = view.store.acl.tokens[KVKey(token)] else { throw .aclNotFound }
             guard !known.authMethod.isEmpty else {
                 throw ConsulError(.forbidden, "Permission denied: token wasn't created via login")
             }
-            if let primary = view.otherPrimary, !known.isLocal { return .forwarded(ending(token, datacenter: primary)) }
+
+            if let primary = view.otherPrimary, !known.isLocal {
+                return .forwarded(ending(token, datacenter: primary))
+            }
+
             try view.tokenWriter.requireWritable(known)
             return .change(ACLCommand(deleted: [known.accessorID])) { .bool(true) }
         }
@@ -94,9 +113,15 @@ struct ACLBinder {
         for rule in acl.bindingRules(ofMethod: method.name) where identity.matches(rule.selector) {
             // Stored rules have a valid type.
             guard let type = ACLBindingRule.BindType(rawValue: rule.bindType) else { continue }
-            bind(try attempt(rule.filled(as: type, with: identity.variables, release, atLogin: true)), type, to: &token)
+            bind(
+                try attempt(rule.filled(as: type, with: identity.variables, release, atLogin: true)),
+                type,
+                to: &token
+            )
         }
+
         guard !token.isUnprivileged else { throw .permissionDenied }
+
         token.isLocal = method.tokenLocality != "global"
         token.authMethod = method.name
         token.expirationTTL = method.maxTokenTTL
@@ -106,13 +131,21 @@ struct ACLBinder {
     private func bind(_ rule: ACLBindingRule, _ type: ACLBindingRule.BindType, to token: inout ACLToken) {
         let name = rule.bindName
         switch type {
-        case .service: token.serviceIdentities.append(ACLServiceIdentity(serviceName: name))
-        case .node: token.nodeIdentities.append(ACLNodeIdentity(nodeName: name, datacenter: datacenter))
+        case .service:
+            token.serviceIdentities.append(ACLServiceIdentity(serviceName: name))
+        case .node:
+            token.nodeIdentities.append(ACLNodeIdentity(nodeName: name, datacenter: datacenter))
         case .templatedPolicy:
             token.templatedPolicies.append(ACLTemplatedPolicy(templateName: name, variables: rule.bindVars))
         // A role or policy that does not exist grants nothing.
-        case .role: if let role = acl.role(named: name) { token.roles.append(ACLLink(id: role.id)) }
-        case .policy: if let policy = acl.policy(named: name) { token.policies.append(ACLLink(id: policy.id)) }
+        case .role:
+            if let role = acl.role(named: name) {
+                token.roles.append(ACLLink(id: role.id))
+            }
+        case .policy:
+            if let policy = acl.policy(named: name) {
+                token.policies.append(ACLLink(id: policy.id))
+            }
         }
     }
 }
@@ -121,10 +154,12 @@ extension ACLAuthMethod {
     /// Returns the name for a token, without the random number at its end (`FormatTokenName`).
     func tokenName(with claims: StringMap) throws(FormatError) -> String {
         var variables = claims
-        (variables["auth_method_type"], variables["auth_method_name"]) = (type, name)
+        variables["auth_method_type"] = type
+        variables["auth_method_name"] = name
         return try attempt(
             BindNameTemplate.filled(tokenNameFormat, with: variables, keepsCase: true),
-            failure: "failed to generate ACL token name")
+            failure: "failed to generate ACL token name"
+        )
     }
 }
 
@@ -133,39 +168,50 @@ extension ACLBindingRule {
     ///
     /// - Parameter atLogin: false to check a new rule. Older releases then use other words.
     /// - Throws: Consul's error for a name or variables that the type doesn't take.
-    func filled(as type: BindType, with variables: StringMap, _ release: ConsulRelease, atLogin: Bool)
-        throws(FormatError) -> ACLBindingRule
-    {
+    func filled(
+        as type: BindType,
+        with variables: StringMap,
+        _ release: ConsulRelease,
+        atLogin: Bool
+    ) throws(FormatError) -> ACLBindingRule {
         var rule = self
         if type == .templatedPolicy {
             rule.bindVars = try templateVariables(with: variables)
             return rule
         }
+
         let isNewer = release.has(.templatedPolicies)
         let kind = GoQuote.quote(bindType)
         let refusal = atLogin ? "cannot compute \(kind) bind name for bind target" : "invalid BindName"
         rule.bindName = try attempt(
             BindNameTemplate.filled(bindName, with: variables),
-            failure: isNewer ? "error interpreting template" : refusal)
+            failure: isNewer ? "error interpreting template" : refusal
+        )
+
         guard type.takes(rule.bindName) else {
             let name = GoQuote.quote(rule.bindName)
             let older = atLogin ? "computed \(kind) bind name for bind target is invalid: \(name)" : "invalid BindName"
             throw FormatError(isNewer ? "invalid bind name: \(name)" : older)
         }
+
         return rule
     }
 
     private func templateVariables(with variables: StringMap) throws(FormatError) -> ACLTemplatedPolicy.Variables? {
         guard let template = ACLTemplate.named(bindName) else {
             throw FormatError(
-                "Bind name for templated-policy bind type does not match existing template name: \(bindName)")
+                "Bind name for templated-policy bind type does not match existing template name: \(bindName)"
+            )
         }
+
         var filled = bindVars
         if let name = bindVars?.name {
             filled?.name = try attempt(
                 BindNameTemplate.filled(name, with: variables),
-                failure: "failed to interpret templated policy variables")
+                failure: "failed to interpret templated policy variables"
+            )
         }
+
         try attempt(template.validate(filled), failure: "templated policy failed validation")
         return filled
     }
@@ -175,9 +221,16 @@ extension ACLBindingRule.BindType {
     init?(_ name: String, _ release: ConsulRelease) {
         self.init(rawValue: name)
         switch self {
-        case .service, .node, .role: break
-        case .policy: if !release.has(.bindingsToPolicies) { return nil }
-        case .templatedPolicy: if !release.has(.templatedPolicies) { return nil }
+        case .service, .node, .role:
+            break
+        case .policy:
+            if !release.has(.bindingsToPolicies) {
+                return nil
+            }
+        case .templatedPolicy:
+            if !release.has(.templatedPolicies) {
+                return nil
+            }
         }
     }
 
@@ -192,7 +245,10 @@ extension ACLBindingRule.BindType {
 }
 
 extension AuthMethodKind {
-    static func loaded(_ method: ACLAuthMethod, _ release: ConsulRelease) throws(ConsulError) -> AuthMethodKind {
+    static func loaded(
+        _ method: ACLAuthMethod,
+        _ release: ConsulRelease
+    ) throws(ConsulError) -> AuthMethodKind {
         try attempt(AuthMethodKind(method, release)) { .uninitialized(method, $0) }
     }
 }

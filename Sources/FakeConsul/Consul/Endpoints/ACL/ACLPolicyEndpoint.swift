@@ -3,7 +3,8 @@
 /// Policies (`consul agent/acl_endpoint.go`, `agent/consul/acl_endpoint.go`).
 enum ACLPolicyEndpoint: Endpoint {
     static let routes = [
-        Route("/v1/acl/policies", (.get, list)), Route("/v1/acl/policy", (.put, create)),
+        Route("/v1/acl/policies", (.get, list)),
+        Route("/v1/acl/policy", (.put, create)),
         Route("/v1/acl/policy/", (.get, read), (.put, update), (.delete, delete)),
         Route("/v1/acl/policy/name/", (.get, readByName)),
     ]
@@ -12,13 +13,19 @@ enum ACLPolicyEndpoint: Endpoint {
         try call.aclList(.policy) { view in
             let policies = view.store.acl.policies
             return .json(index: policies.index) { json in
-                json.array { json in for policy in policies.all { policy.writeStub(to: &json) } }
+                json.array { json in
+                    for policy in policies.all {
+                        policy.writeStub(to: &json)
+                    }
+                }
             }
         }
     }
 
     private static func read(_ call: Call) throws(ConsulError) -> Operation {
-        try call.aclRecord(.policy, in: \.policies) { (acl, id) throws(ConsulError) in try acl.policy(id: id) }
+        try call.aclRecord(.policy, in: \.policies) { (acl, id) throws(ConsulError) in
+            try acl.policy(id: id)
+        }
     }
 
     private static func readByName(_ call: Call) throws(ConsulError) -> Operation {
@@ -38,19 +45,24 @@ enum ACLPolicyEndpoint: Endpoint {
                 position += 1
                 continue
             }
+
             let end = min(position + 3, text.count)
             if end - position < 3 || PercentEncoding.decodePath(text[position..<end]) == nil {
                 return String(decoding: text[position..<end], as: UTF8.self)
             }
+
             position = end
         }
+
         return ""
     }
 
     private static func create(_ call: Call) throws(ConsulError) -> Operation {
         try call.requireACLs()
         let policy = try decode(call)
-        guard policy.id.isEmpty else { throw .badRequest("Cannot specify the ID when creating a new policy") }
+        guard policy.id.isEmpty else {
+            throw .badRequest("Cannot specify the ID when creating a new policy")
+        }
         return set(policy, call)
     }
 
@@ -60,6 +72,7 @@ enum ACLPolicyEndpoint: Endpoint {
         guard policy.id.isEmpty || policy.id == call.tailText else {
             throw .badRequest("Policy ID in URL and payload do not match")
         }
+
         policy.id = call.tailText
         return set(policy, call)
     }
@@ -75,7 +88,9 @@ enum ACLPolicyEndpoint: Endpoint {
             if policy.id.isEmpty {
                 policy.id = view.newID { $0.acl.policy(withID: $1) != nil || ACLUUID.isReserved($1) }
             }
-            let (id, store) = (policy.id, view.store)
+
+            let id = policy.id
+            let store = view.store
             return .change(ACLCommand(kind: .policy, policies: [policy.hashed])) {
                 .json(store.acl.policy(withID: id) ?? ACLPolicy())
             }
@@ -83,12 +98,18 @@ enum ACLPolicyEndpoint: Endpoint {
     }
 
     /// Returns the policy if it may be stored (`PolicySet`).
-    private static func checked(_ policy: ACLPolicy, in acl: ACLTables, _ release: ConsulRelease) throws(ConsulError)
-        -> ACLPolicy
-    {
+    private static func checked(
+        _ policy: ACLPolicy,
+        in acl: ACLTables,
+        _ release: ConsulRelease
+    ) throws(ConsulError) -> ACLPolicy {
         guard !policy.name.isEmpty else { throw .internal("Invalid Policy: no Name is set") }
+
         try attempt(ACLNames.validatePolicy(policy.name))
-        if !policy.id.isEmpty && !UUIDText.isValid(policy.id) { throw .internal("Policy ID invalid UUID") }
+        if !policy.id.isEmpty && !UUIDText.isValid(policy.id) {
+            throw .internal("Policy ID invalid UUID")
+        }
+
         try checkIdentity(of: policy, in: acl)
         _ = try attempt(ACLRules(parsing: policy.rules, isStrict: release.has(.ruleKeysOnce)))
         return policy
@@ -98,14 +119,22 @@ enum ACLPolicyEndpoint: Endpoint {
         let namesake = acl.policy(named: policy.name)
         let name = GoQuote.quote(policy.name)
         if policy.id.isEmpty {
-            guard namesake == nil else { throw .internal("Invalid Policy: A Policy with Name \(name) already exists") }
+            guard namesake == nil else {
+                throw .internal("Invalid Policy: A Policy with Name \(name) already exists")
+            }
             return
         }
-        guard let known = acl.policy(withID: policy.id) else { throw .internal("cannot find policy \(policy.id)") }
+
+        guard let known = acl.policy(withID: policy.id) else {
+            throw .internal("cannot find policy \(policy.id)")
+        }
+
         if known.name != policy.name && namesake != nil {
             throw .internal("Invalid Policy: A policy with name \(name) already exists")
         }
+
         guard let builtin = ACLPolicy.builtinName(policy.id) else { return }
+
         if policy.datacenters != nil {
             throw .internal("Changing the Datacenters of the \(builtin) policy is not permitted")
         }
@@ -164,6 +193,7 @@ enum ACLTemplatedPolicyEndpoint: Endpoint {
             guard let template = ACLTemplate.named(name) else {
                 throw .badRequest("templated policy \(quoted) does not exist")
             }
+
             let variables: ACLTemplatedPolicy.Variables = try call.decodeACL("Failed to decode request body")
             try attempt(template.validate(variables)) {
                 .badRequest("validation error for templated policy: \(quoted): \($0)")
@@ -172,9 +202,10 @@ enum ACLTemplatedPolicyEndpoint: Endpoint {
         }
     }
 
-    private static func answer(_ call: Call, _ reply: @escaping () throws(ConsulError) -> Reply) throws(ConsulError)
-        -> Operation
-    {
+    private static func answer(
+        _ call: Call,
+        _ reply: @escaping () throws(ConsulError) -> Reply
+    ) throws(ConsulError) -> Operation {
         try call.refuseNamespaces()
         return .agent(as: call.token) { (view) throws(ConsulError) in
             try view.authorizer().require(.read, .acl)

@@ -3,7 +3,8 @@
 /// Roles (`consul agent/acl_endpoint.go`, `agent/consul/acl_endpoint.go`).
 enum ACLRoleEndpoint: Endpoint {
     static let routes = [
-        Route("/v1/acl/roles", (.get, list)), Route("/v1/acl/role", (.put, set)),
+        Route("/v1/acl/roles", (.get, list)),
+        Route("/v1/acl/role", (.put, set)),
         Route("/v1/acl/role/name/", (.get, readByName)),
         Route("/v1/acl/role/", (.get, read), (.put, set), (.delete, delete)),
     ]
@@ -29,15 +30,22 @@ enum ACLRoleEndpoint: Endpoint {
         let id = call.tailText
         try call.refuseNamespaces()
         var asked: ACLRole = try call.decodeACL("Role decoding failed")
-        guard asked.id.isEmpty || asked.id == id else { throw .badRequest("Role ID in URL and payload do not match") }
+        guard asked.id.isEmpty || asked.id == id else {
+            throw .badRequest("Role ID in URL and payload do not match")
+        }
+
         asked.id = id
         let role = asked
         return call.aclWrite("role", in: call.primaryDatacenter) { (view) throws(ConsulError) in
             try checkIdentity(of: role, in: view.store.acl)
             var role = role
-            if role.id.isEmpty { role.id = view.newID { $0.acl.role(withID: $1) != nil || ACLUUID.isReserved($1) } }
+            if role.id.isEmpty {
+                role.id = view.newID { $0.acl.role(withID: $1) != nil || ACLUUID.isReserved($1) }
+            }
+
             try normalize(&role, in: view.store.acl)
-            let (key, store) = (role.id, view.store)
+            let key = role.id
+            let store = view.store
             return .change(ACLCommand(kind: .role, roles: [role.hashed])) {
                 .json(store.acl.role(withID: key).map(store.acl.named) ?? ACLRole())
             }
@@ -50,6 +58,7 @@ enum ACLRoleEndpoint: Endpoint {
         guard ACLNames.isRole(role.name) else {
             throw .internal("Invalid Role: invalid Name. Only alphanumeric characters, '-' and '_' are allowed")
         }
+
         let namesake = acl.roles[role.key]
         if role.id.isEmpty {
             guard namesake == nil else {
@@ -57,15 +66,24 @@ enum ACLRoleEndpoint: Endpoint {
             }
             return
         }
+
         guard UUIDText.isValid(role.id) else { throw .internal("Role ID invalid UUID") }
-        guard let known = acl.role(withID: role.id) else { throw .internal("cannot find role \(role.id)") }
+        guard let known = acl.role(withID: role.id) else {
+            throw .internal("cannot find role \(role.id)")
+        }
+
         if known.name != role.name && namesake != nil {
             throw .internal("Invalid Role: A role with name \(GoQuote.quote(role.name)) already exists")
         }
     }
 
     private static func normalize(_ role: inout ACLRole, in acl: ACLTables) throws(ConsulError) {
-        role.policies = try ACLLink.resolved(role.policies, "policy", named: { acl.policy(named: $0)?.id })
+        role.policies = try ACLLink.resolved(
+            role.policies,
+            "policy",
+            named: { acl.policy(named: $0)?.id }
+        )
+
         role.serviceIdentities = try ACLServiceIdentity.checked(role.serviceIdentities, on: "role")
         role.nodeIdentities = try ACLNodeIdentity.checked(role.nodeIdentities, on: "role")
         role.templatedPolicies = try ACLTemplatedPolicy.checked(role.templatedPolicies, on: .role)
@@ -79,29 +97,39 @@ enum ACLRoleEndpoint: Endpoint {
 }
 
 extension ACLServiceIdentity {
-    static func checked(_ identities: [ACLServiceIdentity], on owner: String, isLocal: Bool = false) throws(ConsulError)
-        -> [ACLServiceIdentity]
-    {
+    static func checked(
+        _ identities: [ACLServiceIdentity],
+        on owner: String,
+        isLocal: Bool = false
+    ) throws(ConsulError) -> [ACLServiceIdentity] {
         for identity in identities {
             let name = GoQuote.quote(identity.serviceName)
             guard !identity.serviceName.isEmpty else {
                 throw .internal("Service identity is missing the service name field on this \(owner)")
             }
+
             if isLocal, identity.datacenters?.isEmpty == false {
                 throw .internal("Service identity \(name) cannot specify a list of datacenters on a local token")
             }
+
             try refuse(
                 if: !ACLNames.isIdentity(identity.serviceName),
                 .internal(
                     "Service identity \(name) has an invalid name. "
-                        + "Only lowercase alphanumeric characters, '-' and '_' are allowed"))
+                        + "Only lowercase alphanumeric characters, '-' and '_' are allowed"
+                )
+            )
         }
+
         return deduplicated(identities)
     }
 }
 
 extension ACLNodeIdentity {
-    static func checked(_ identities: [ACLNodeIdentity], on owner: String) throws(ConsulError) -> [ACLNodeIdentity] {
+    static func checked(
+        _ identities: [ACLNodeIdentity],
+        on owner: String
+    ) throws(ConsulError) -> [ACLNodeIdentity] {
         for identity in identities {
             guard !identity.nodeName.isEmpty else {
                 throw .internal("Node identity is missing the node name field on this \(owner)")
@@ -109,20 +137,29 @@ extension ACLNodeIdentity {
             guard !identity.datacenter.isEmpty else {
                 throw .internal("Node identity is missing the datacenter field on this \(owner)")
             }
+
             try refuse(
                 if: !ACLNames.isIdentity(identity.nodeName),
                 .internal(
                     "Node identity has an invalid name. "
-                        + "Only lowercase alphanumeric characters, '-' and '_' are allowed"))
+                        + "Only lowercase alphanumeric characters, '-' and '_' are allowed"
+                )
+            )
         }
+
         return deduplicated(identities)
     }
 }
 
 extension ACLTemplatedPolicy {
-    enum Owner: String { case token, role }
+    enum Owner: String {
+        case token, role
+    }
 
-    static func checked(_ policies: [ACLTemplatedPolicy], on owner: Owner) throws(ConsulError) -> [ACLTemplatedPolicy] {
+    static func checked(
+        _ policies: [ACLTemplatedPolicy],
+        on owner: Owner
+    ) throws(ConsulError) -> [ACLTemplatedPolicy] {
         var checked = policies
         for (index, policy) in policies.enumerated() {
             let name = GoQuote.quote(policy.templateName)
@@ -133,15 +170,22 @@ extension ACLTemplatedPolicy {
                 throw .internal(
                     owner == .token
                         ? "no such ACL templated policy with Name \(name)"
-                        : "templated policy with an invalid templated name: \(policy.templateName) for this role")
+                        : "templated policy with an invalid templated name: \(policy.templateName) for this role"
+                )
             }
+
             let refusal =
                 owner == .token
-                ? "validation error for templated policy \(name)" : "encountered role with invalid templated policy"
+                ? "validation error for templated policy \(name)"
+                : "encountered role with invalid templated policy"
+
             try attempt(template.validate(policy.variables)) { .internal("\(refusal): \($0)") }
             // Roles keep an ID that the client sent.
-            if owner == .token || policy.templateID.isEmpty { checked[index].templateID = template.id }
+            if owner == .token || policy.templateID.isEmpty {
+                checked[index].templateID = template.id
+            }
         }
+
         return deduplicated(checked)
     }
 }

@@ -3,7 +3,8 @@
 /// Tokens (`consul agent/acl_endpoint.go`, `agent/consul/acl_endpoint.go`).
 enum ACLTokenEndpoint: Endpoint {
     static let routes = [
-        Route("/v1/acl/tokens", (.get, list)), Route("/v1/acl/token", (.put, create)),
+        Route("/v1/acl/tokens", (.get, list)),
+        Route("/v1/acl/token", (.put, create)),
         Route("/v1/acl/token/self", (.get, readSelf)),
         Route("/v1/acl/token/", (.get, read), (.put, update), (.delete, delete)),
     ]
@@ -16,7 +17,11 @@ enum ACLTokenEndpoint: Endpoint {
         filter.policy = call.query["policy"] ?? ""
         filter.role = call.query["role"] ?? ""
         filter.authMethod = call.query["authmethod"] ?? ""
-        if call.release.has(.tokensByService) { filter.serviceName = call.query["servicename"] ?? "" }
+
+        if call.release.has(.tokensByService) {
+            filter.serviceName = call.query["servicename"] ?? ""
+        }
+
         let datacenter = call.tokenDatacenter(options.datacenter)
         // If the primary datacenter answers for this one, its local tokens are left out.
         filter.isGlobalOnly = !call.keepsLocalTokens && options.datacenter != datacenter
@@ -39,15 +44,25 @@ enum ACLTokenEndpoint: Endpoint {
             let shown = found.shown(to: try view.initialAuthorizer())
             let index = view.store.acl.tokens.index
             guard isExpanded else { return .json(shown, index: index) }
-            for table in [.aclPolicies, .aclRoles] as [WatchKey.Table] { view.watch.insert(.table(table)) }
+
+            for table in [.aclPolicies, .aclRoles] as [WatchKey.Table] {
+                view.watch.insert(.table(table))
+            }
+
             return expanded(shown, in: view.store.acl, at: view.agent, index: index)
         }
     }
 
     /// Returns a token with all policies and roles that apply to it, in no particular order
     /// (`lookupExpandedTokenInfo`).
-    private static func expanded(_ token: ACLToken, in acl: ACLTables, at agent: Agent, index: UInt64) -> Reply {
-        let (release, settings) = (agent.identity.release, agent.configuration.acl)
+    private static func expanded(
+        _ token: ACLToken,
+        in acl: ACLTables,
+        at agent: Agent,
+        index: UInt64
+    ) -> Reply {
+        let release = agent.identity.release
+        let settings = agent.configuration.acl
         let roles = token.roles.compactMap { acl.role(withID: $0.id) }.map(acl.named)
         let links = ACLLink.deduplicated(token.policies + roles.flatMap(\.policies))
         let services = token.serviceIdentities + roles.flatMap(\.serviceIdentities)
@@ -57,11 +72,15 @@ enum ACLTokenEndpoint: Endpoint {
             links.compactMap { acl.policy(withID: $0.id) }
             + distinct(services.map { $0.policy(release) } + nodes.map { $0.policy(release) })
             + distinct(templated.compactMap(\.policy))
+
         let others: JSONMembers = [
-            "NamespaceDefaultPolicyIDs": JSONValue.null, "NamespaceDefaultRoleIDs": JSONValue.null,
-            "AgentACLDefaultPolicy": settings.defaultPolicy, "AgentACLDownPolicy": settings.downPolicy,
+            "NamespaceDefaultPolicyIDs": JSONValue.null,
+            "NamespaceDefaultRoleIDs": JSONValue.null,
+            "AgentACLDefaultPolicy": settings.defaultPolicy,
+            "AgentACLDownPolicy": settings.downPolicy,
             "ResolvedByAgent": agent.identity.nodeName,
         ]
+
         return .json(index: index) { json in
             json.object { json in
                 token.visit(by: &json)
@@ -89,10 +108,15 @@ enum ACLTokenEndpoint: Endpoint {
         }
     }
 
-    private static func existing(_ token: ACLToken?, in view: inout ReadView) throws(ConsulError) -> ACLToken {
+    private static func existing(
+        _ token: ACLToken?,
+        in view: inout ReadView
+    ) throws(ConsulError) -> ACLToken {
         view.watch.insert(token.map { WatchKey.record(.aclTokens, $0.key) } ?? .table(.aclTokens))
         guard let token else { throw ConsulError(.forbidden, "token does not exist: ACL not found") }
-        if token.isExpired(at: view.now) { throw ConsulError(.forbidden, "token has expired: ACL not found") }
+        if token.isExpired(at: view.now) {
+            throw ConsulError(.forbidden, "token has expired: ACL not found")
+        }
         return token
     }
 
@@ -109,10 +133,17 @@ enum ACLTokenEndpoint: Endpoint {
         if call.tail.reversed().starts(with: suffix.utf8.reversed()) {
             return try clone(String(decoding: call.tail.dropLast(suffix.utf8.count), as: UTF8.self), call)
         }
+
         var token = try decode(call)
-        if token.accessorID.isEmpty { token.accessorID = call.tailText }
+        if token.accessorID.isEmpty {
+            token.accessorID = call.tailText
+        }
+
         try refuse(
-            if: token.accessorID != call.tailText, .badRequest("Token Accessor ID in URL and payload do not match"))
+            if: token.accessorID != call.tailText,
+            .badRequest("Token Accessor ID in URL and payload do not match")
+        )
+
         return try set(token, creates: token.accessorID.isEmpty, call)
     }
 
@@ -121,8 +152,15 @@ enum ACLTokenEndpoint: Endpoint {
         return try call.decodeACL("Token decoding failed")
     }
 
-    private static func set(_ token: ACLToken, creates: Bool, _ call: Call) throws(ConsulError) -> Operation {
-        if token.isLocal && !call.keepsLocalTokens { throw .internal("Local tokens are disabled") }
+    private static func set(
+        _ token: ACLToken,
+        creates: Bool,
+        _ call: Call
+    ) throws(ConsulError) -> Operation {
+        if token.isLocal && !call.keepsLocalTokens {
+            throw .internal("Local tokens are disabled")
+        }
+
         let datacenter = token.isLocal ? call.agent.identity.datacenter : call.primaryDatacenter
         return call.aclWrite("token", in: datacenter) { (view) throws(ConsulError) in
             let writer = view.tokenWriter
@@ -146,22 +184,42 @@ enum ACLTokenEndpoint: Endpoint {
         return .write(cloning(accessor, asked, datacenter: datacenter, token: call.token))
     }
 
-    private static func cloning(_ accessor: String, _ asked: ACLToken, datacenter: String, token secret: String)
-        -> Write
-    {
-        Write(datacenter: datacenter, token: secret, metric: MetricsKey(.aclTokenClone)) { (view) throws(ConsulError) in
+    private static func cloning(
+        _ accessor: String,
+        _ asked: ACLToken,
+        datacenter: String,
+        token secret: String
+    ) -> Write {
+        Write(
+            datacenter: datacenter,
+            token: secret,
+            metric: MetricsKey(.aclTokenClone)
+        ) { (view) throws(ConsulError) in
             try view.authorizer().require(.write, .acl)
             guard let token = try view.store.acl.token(accessor: accessor) else {
                 throw ConsulError(.forbidden, "token does not exist: ACL not found")
             }
-            if token.isExpired(at: view.now) { throw ConsulError(.forbidden, "token is expired: ACL not found") }
+
+            if token.isExpired(at: view.now) {
+                throw ConsulError(.forbidden, "token is expired: ACL not found")
+            }
             if let primary = view.otherPrimary, !token.isLocal {
                 return .forwarded(cloning(accessor, asked, datacenter: primary, token: secret))
             }
-            guard token.authMethod.isEmpty else { throw .internal("Cannot clone a token created from an auth method") }
+
+            guard token.authMethod.isEmpty else {
+                throw .internal("Cannot clone a token created from an auth method")
+            }
+
             var copy = token
-            (copy.name, copy.accessorID, copy.secretID) = ("", "", "")
-            if !asked.description.isEmpty { copy.description = asked.description }
+            copy.name = ""
+            copy.accessorID = ""
+            copy.secretID = ""
+
+            if !asked.description.isEmpty {
+                copy.description = asked.description
+            }
+
             return store(try view.tokenWriter.created(copy, random: &view.random), in: view.store)
         }
     }
@@ -179,9 +237,15 @@ enum ACLTokenEndpoint: Endpoint {
         Write(datacenter: datacenter, token: secret, metric: MetricsKey(.aclDelete, ["token"])) {
             (view) throws(ConsulError) in
             try view.authorizer().require(.write, .acl)
-            guard UUIDText.isValid(id) else { throw .internal("Accessor ID is missing or an invalid UUID") }
+            guard UUIDText.isValid(id) else {
+                throw .internal("Accessor ID is missing or an invalid UUID")
+            }
+
             try refuse(
-                if: id == Authorizer.anonymousID, .internal("Delete operation not permitted on the anonymous token"))
+                if: id == Authorizer.anonymousID,
+                .internal("Delete operation not permitted on the anonymous token")
+            )
+
             let token = view.store.acl.tokens[other: .uuid(id)]
             if let token, token.secretID == view.token {
                 throw .internal("Deletion of the request's authorization token is not permitted")
@@ -189,7 +253,11 @@ enum ACLTokenEndpoint: Endpoint {
             if let primary = view.otherPrimary, token?.isLocal != true {
                 return .forwarded(deletion(of: id, datacenter: primary, token: secret))
             }
-            guard token != nil else { throw ConsulError(.forbidden, "token does not exist: ACL not found") }
+
+            guard token != nil else {
+                throw ConsulError(.forbidden, "token does not exist: ACL not found")
+            }
+
             return .change(ACLCommand(deleted: [id])) { .bool(true) }
         }
     }
@@ -197,7 +265,9 @@ enum ACLTokenEndpoint: Endpoint {
 
 extension ACLToken {
     fileprivate func shown(to authorizer: Authorizer) -> ACLToken {
-        if authorizer.allows(.write, .acl) { return self }
+        if authorizer.allows(.write, .acl) {
+            return self
+        }
         var token = self
         token.secretID = Self.redactedSecret
         return token

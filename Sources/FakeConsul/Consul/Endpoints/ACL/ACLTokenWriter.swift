@@ -11,36 +11,69 @@ struct ACLTokenWriter {
     static let leastTTL = Duration.seconds(60)
     static let mostTTL = Duration.nanoseconds(Int64.max)
 
-    func created(_ token: ACLToken, byLogin: Bool = false, random: inout SeededRandom) throws(ConsulError) -> ACLToken {
+    func created(
+        _ token: ACLToken,
+        byLogin: Bool = false,
+        random: inout SeededRandom
+    ) throws(ConsulError) -> ACLToken {
         try requireWritable(token)
         var token = token
         token.accessorID = try free(token.accessorID, "AccessorID", &random)
         token.secretID = try free(token.secretID, "SecretID", &random)
         token.createTime = now
         try resolveExpiration(of: &token)
-        if byLogin && token.authMethod.isEmpty { throw .internal("AuthMethod field is required during login") }
-        if !byLogin && !token.authMethod.isEmpty { throw .internal("AuthMethod field is disallowed outside of login") }
+
+        if byLogin && token.authMethod.isEmpty {
+            throw .internal("AuthMethod field is required during login")
+        }
+        if !byLogin && !token.authMethod.isEmpty {
+            throw .internal("AuthMethod field is disallowed outside of login")
+        }
+
         return try normalized(token)
     }
 
     func updated(_ token: ACLToken) throws(ConsulError) -> ACLToken {
         try requireWritable(token)
-        guard UUIDText.isValid(token.accessorID) else { throw .internal("AccessorID is not a valid UUID") }
+        guard UUIDText.isValid(token.accessorID) else {
+            throw .internal("AccessorID is not a valid UUID")
+        }
+
         if ["allow", "deny", "manage"].contains(token.secretID) {
             throw ConsulError(.forbidden, "Permission denied: Cannot modify root ACL")
         }
+
         guard let known = acl.tokens[other: token.otherKey], !known.isExpired(at: now) else {
             throw .internal("Cannot find token \(GoQuote.quote(token.accessorID))")
         }
+
         var token = token
-        if token.secretID.isEmpty { token.secretID = known.secretID }
-        guard token.secretID == known.secretID else { throw .internal("Changing a token's SecretID is not permitted") }
-        guard token.isLocal == known.isLocal else { throw .internal("Cannot toggle local mode of \(token.accessorID)") }
-        if token.authMethod.isEmpty { token.authMethod = known.authMethod }
+        if token.secretID.isEmpty {
+            token.secretID = known.secretID
+        }
+
+        guard token.secretID == known.secretID else {
+            throw .internal("Changing a token's SecretID is not permitted")
+        }
+        guard token.isLocal == known.isLocal else {
+            throw .internal("Cannot toggle local mode of \(token.accessorID)")
+        }
+
+        if token.authMethod.isEmpty {
+            token.authMethod = known.authMethod
+        }
+
         try refuse(
-            if: token.authMethod != known.authMethod, .internal("Cannot change AuthMethod of \(token.accessorID)"))
-        guard token.expirationTTL == .zero, token.expirationTime == nil || token.expirationTime == known.expirationTime
-        else { throw .internal("Cannot change expiration time of \(token.accessorID)") }
+            if: token.authMethod != known.authMethod,
+            .internal("Cannot change AuthMethod of \(token.accessorID)")
+        )
+
+        guard token.expirationTTL == .zero,
+            token.expirationTime == nil || token.expirationTime == known.expirationTime
+        else {
+            throw .internal("Cannot change expiration time of \(token.accessorID)")
+        }
+
         token.expirationTime = known.expirationTime
         token.createTime = known.createTime
         return try normalized(token)
@@ -52,16 +85,25 @@ struct ACLTokenWriter {
     }
 
     /// Returns the ID if a token may have it, or a new one if it is empty.
-    private func free(_ id: String, _ field: String, _ random: inout SeededRandom) throws(ConsulError) -> String {
-        if id.isEmpty { return acl.newTokenID(&random) }
+    private func free(
+        _ id: String,
+        _ field: String,
+        _ random: inout SeededRandom
+    ) throws(ConsulError) -> String {
+        if id.isEmpty {
+            return acl.newTokenID(&random)
+        }
+
         if ACLUUID.isReserved(id) {
             let prefix = GoQuote.quote(ACLUUID.reservedPrefix)
             throw .internal("Invalid Token: \(field) - UUIDs with the prefix \(prefix) are reserved")
         }
+
         guard UUIDText.isValid(id) else { throw .internal("Invalid Token: \(field) - not a valid UUID") }
         guard acl.tokens[other: .uuid(id)] == nil, acl.tokens[KVKey(id)] == nil else {
             throw .internal("Invalid Token: \(field) is already in use")
         }
+
         return id
     }
 
@@ -69,6 +111,7 @@ struct ACLTokenWriter {
         if token.expirationTTL < .zero {
             throw .internal("Token Expiration TTL '\(GoDuration.format(token.expirationTTL))' should be > 0")
         }
+
         if token.expirationTTL > .zero {
             guard token.expirationTime == nil else {
                 throw .internal("Token Expiration TTL and Expiration Time cannot both be set")
@@ -76,30 +119,48 @@ struct ACLTokenWriter {
             token.expirationTime = now + token.expirationTTL
             token.expirationTTL = .zero
         }
+
         guard let expirationTime = token.expirationTime else { return }
         guard expirationTime >= now else { throw .internal("ExpirationTime cannot be before CreateTime") }
+
         let (left, overflows) = expirationTime.nanoseconds.subtractingReportingOverflow(now.nanoseconds)
         let rest = Duration.nanoseconds(overflows ? .max : left)
-        if rest > Self.mostTTL { throw Self.refusal("more", Self.mostTTL, rest) }
-        if rest < Self.leastTTL { throw Self.refusal("less", Self.leastTTL, rest) }
+        if rest > Self.mostTTL {
+            throw Self.refusal("more", Self.mostTTL, rest)
+        }
+        if rest < Self.leastTTL {
+            throw Self.refusal("less", Self.leastTTL, rest)
+        }
     }
 
     private static func refusal(_ word: String, _ bound: Duration, _ asked: Duration) -> ConsulError {
         .internal(
             "ExpirationTime cannot be \(word) than \(GoDuration.format(bound)) in the future "
-                + "(was \(GoDuration.format(asked)))")
+                + "(was \(GoDuration.format(asked)))"
+        )
     }
 
     private func normalized(_ token: ACLToken) throws(ConsulError) -> ACLToken {
         var token = token
         token.roles = try ACLLink.resolved(token.roles, "role", named: { acl.role(named: $0)?.id }) {
-            id throws(ConsulError) in try acl.role(id: id) != nil
+            id throws(ConsulError) in
+            try acl.role(id: id) != nil
         }
-        token.policies = try ACLLink.resolved(token.policies, "policy", named: { acl.policy(named: $0)?.id }) {
-            id throws(ConsulError) in try acl.policy(id: id) != nil
+
+        token.policies = try ACLLink.resolved(
+            token.policies,
+            "policy",
+            named: { acl.policy(named: $0)?.id }
+        ) { id throws(ConsulError) in
+            try acl.policy(id: id) != nil
         }
+
         token.serviceIdentities = try ACLServiceIdentity.checked(
-            token.serviceIdentities, on: "token", isLocal: token.isLocal)
+            token.serviceIdentities,
+            on: "token",
+            isLocal: token.isLocal
+        )
+
         token.nodeIdentities = try ACLNodeIdentity.checked(token.nodeIdentities, on: "token")
         token.templatedPolicies = try ACLTemplatedPolicy.checked(token.templatedPolicies, on: .token)
         return token.hashed
@@ -108,7 +169,9 @@ struct ACLTokenWriter {
 
 extension ACLLink {
     static func resolved(
-        _ links: [ACLLink], _ kind: String, named find: (String) -> String?,
+        _ links: [ACLLink],
+        _ kind: String,
+        named find: (String) -> String?,
         exists: (String) throws(ConsulError) -> Bool = { _ in true }
     ) throws(ConsulError) -> [ACLLink] {
         var found: [ACLLink] = []
@@ -120,14 +183,19 @@ extension ACLLink {
                 found.append(ACLLink(id: id))
                 continue
             }
+
             let id = GoQuote.quote(link.id)
             let isKnown: Bool
-            do throws(ConsulError) { isKnown = try exists(link.id) } catch {
+            do throws(ConsulError) {
+                isKnown = try exists(link.id)
+            } catch {
                 throw .internal("Error looking up \(kind) for ID: \(id): \(error.message)")
             }
+
             guard isKnown else { throw .internal("No such ACL \(kind) with ID \(id)") }
             found.append(link)
         }
+
         return deduplicated(found)
     }
 }
@@ -135,7 +203,11 @@ extension ACLLink {
 extension LeaderView {
     var tokenWriter: ACLTokenWriter {
         ACLTokenWriter(
-            acl: store.acl, now: now, keepsTokens: agent.keepsLocalTokens, isPrimary: agent.requests.acl.isPrimary)
+            acl: store.acl,
+            now: now,
+            keepsTokens: agent.keepsLocalTokens,
+            isPrimary: agent.requests.acl.isPrimary
+        )
     }
 }
 

@@ -2,7 +2,9 @@
 
 extension Call {
     /// Throws if ACLs are disabled (`checkACLDisabled`).
-    func requireACLs() throws(ConsulError) { guard agent.requests.acl.isEnabled else { throw .aclsDisabled } }
+    func requireACLs() throws(ConsulError) {
+        guard agent.requests.acl.isEnabled else { throw .aclsDisabled }
+    }
 
     var primaryDatacenter: String { agent.primaryDatacenter }
 
@@ -10,10 +12,14 @@ extension Call {
     var keepsLocalTokens: Bool { agent.keepsLocalTokens }
 
     /// Returns the datacenter for a request about tokens: the primary one if the agent's datacenter stores none.
-    func tokenDatacenter(_ asked: String) -> String { keepsLocalTokens ? asked : primaryDatacenter }
+    func tokenDatacenter(_ asked: String) -> String {
+        keepsLocalTokens ? asked : primaryDatacenter
+    }
 
     func requireLocalTokens() throws(ConsulError) {
-        guard keepsLocalTokens else { throw .internal("Token replication is required for auth methods to function") }
+        guard keepsLocalTokens else {
+            throw .internal("Token replication is required for auth methods to function")
+        }
     }
 
     func aclName(orRefuse refusal: String) throws(ConsulError) -> String {
@@ -25,13 +31,21 @@ extension Call {
         try decodeACL(failure) { body throws(JSONError) in try Value(json: body, release) }
     }
 
-    func decodeACL<Value>(_ failure: String, _ read: ([UInt8]) throws(JSONError) -> Value) throws(ConsulError) -> Value
-    {
-        if let fault = request.bodyFault { throw .badRequest("\(failure): \(fault.goText)") }
+    func decodeACL<Value>(
+        _ failure: String,
+        _ read: ([UInt8]) throws(JSONError) -> Value
+    ) throws(ConsulError) -> Value {
+        if let fault = request.bodyFault {
+            throw .badRequest("\(failure): \(fault.goText)")
+        }
         return try attempt(read(request.body)) { .badRequest("\(failure): \(Self.reworded($0))") }
     }
 
-    func aclRead(datacenter: String? = nil, _ options: QueryOptions, _ run: @escaping Read.Run) -> Operation {
+    func aclRead(
+        datacenter: String? = nil,
+        _ options: QueryOptions,
+        _ run: @escaping Read.Run
+    ) -> Operation {
         var options = options
         options.datacenter = datacenter ?? options.datacenter
         return .read(Read(options: options, stampsErrors: true)) { (view) throws(ConsulError) in
@@ -42,7 +56,10 @@ extension Call {
 
     func aclList(_ kind: ACLRecordKind, _ run: @escaping Read.Run) throws(ConsulError) -> Operation {
         let options = try aclReadOptions()
-        if kind.needsLocalTokens { try requireLocalTokens() }
+        if kind.needsLocalTokens {
+            try requireLocalTokens()
+        }
+
         return aclRead(options) { (view) throws(ConsulError) in
             view.watch.insert(.table(kind.table))
             return try run(&view)
@@ -51,17 +68,25 @@ extension Call {
 
     /// Returns a read of the record that the path names. It wakes when that changes, or any record if there is none.
     func aclRecord<Record: ACLRecord & JSONWritable>(
-        _ kind: ACLRecordKind, by key: String = "ID", in path: KeyPath<ACLTables, RecordTable<Record>>,
+        _ kind: ACLRecordKind,
+        by key: String = "ID",
+        in path: KeyPath<ACLTables, RecordTable<Record>>,
         _ find: @escaping (ACLTables, String) throws(ConsulError) -> Record?
     ) throws(ConsulError) -> Operation {
         let name = try aclName(orRefuse: "Missing \(kind.rawValue) \(key)")
         let options = try aclReadOptions()
-        if kind.needsLocalTokens { try requireLocalTokens() }
+        if kind.needsLocalTokens {
+            try requireLocalTokens()
+        }
+
         return aclRead(options) { (view) throws(ConsulError) in
             let record = try find(view.store.acl, name)
             view.watch.insert(record.map { WatchKey.record(kind.table, $0.otherKey) } ?? .table(kind.table))
             let index = view.store.acl[keyPath: path].index
-            if let record { return .json(record, index: index) }
+            if let record {
+                return .json(record, index: index)
+            }
+
             let text = "Requested \(kind.rawValue) does not exist: ACL not found"
             return Reply(.notFound, body: .text(text), index: index, finding: .notFound).with(.late)
         }
@@ -75,7 +100,9 @@ extension Call {
     }
 
     func aclWrite(
-        _ kind: String, _ metric: Metric.Event = .aclUpsert, in datacenter: String,
+        _ kind: String,
+        _ metric: Metric.Event = .aclUpsert,
+        in datacenter: String,
         _ prepare: @escaping Write.Preparation
     ) -> Operation {
         write(metric, [kind], in: datacenter) { (view) throws(ConsulError) in
@@ -86,20 +113,30 @@ extension Call {
 
     /// Returns the deletion of the record that the path names. The closure returns nil if there is none.
     func aclDeletion(
-        _ kind: ACLRecordKind, by key: String = "ID",
+        _ kind: ACLRecordKind,
+        by key: String = "ID",
         _ command: @escaping (ACLTables, String) throws(ConsulError) -> ACLCommand?
     ) throws(ConsulError) -> Operation {
         let name = try aclName(orRefuse: "Missing \(kind.rawValue) \(key)")
         try refuseNamespaces()
-        if kind.needsLocalTokens { try requireLocalTokens() }
-        let deletion = aclWrite(kind.metric, .aclDelete, in: kind.needsLocalTokens ? datacenter : primaryDatacenter) {
-            (view) throws(ConsulError) in
+
+        if kind.needsLocalTokens {
+            try requireLocalTokens()
+        }
+
+        let deletion = aclWrite(
+            kind.metric,
+            .aclDelete,
+            in: kind.needsLocalTokens ? datacenter : primaryDatacenter
+        ) { (view) throws(ConsulError) in
             guard let command = try command(view.store.acl, name) else {
                 throw ConsulError(.forbidden, "\(kind.rawValue) does not exist: ACL not found")
             }
             return .change(command) { .bool(true) }
         }
+
         guard case .write(var write) = deletion else { return deletion }
+
         write.rewords = Write.rewording("Cannot find \(kind.rawValue) to delete")
         return .write(write)
     }
@@ -134,7 +171,10 @@ extension Write {
 }
 
 extension Prepared {
-    static func change(_ command: ACLCommand, _ render: @escaping () throws(ConsulError) -> Reply) -> Prepared {
+    static func change(
+        _ command: ACLCommand,
+        _ render: @escaping () throws(ConsulError) -> Reply
+    ) -> Prepared {
         .propose(.acl(command)) { (result) throws(ConsulError) in
             try result.throwRefusal(command.failurePrefix)
             return try render()
@@ -150,7 +190,11 @@ extension Prepared {
 
 extension LeaderView {
     /// The primary datacenter; nil if this is the primary one.
-    var otherPrimary: String? { agent.requests.acl.isPrimary ? nil : agent.requests.acl.primaryDatacenter }
+    var otherPrimary: String? {
+        agent.requests.acl.isPrimary ? nil : agent.requests.acl.primaryDatacenter
+    }
 }
 
-extension ConsulError { static let aclsDisabled = ConsulError(.unauthorized, "ACL support disabled") }
+extension ConsulError {
+    static let aclsDisabled = ConsulError(.unauthorized, "ACL support disabled")
+}

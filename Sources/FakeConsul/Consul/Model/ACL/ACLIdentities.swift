@@ -18,7 +18,9 @@ struct ACLLink: GoStruct, Sendable, Equatable {
         field("Name", &name)
     }
 
-    mutating func fields(_ io: inout some BinaryFields) { io(&id) }
+    mutating func fields(_ io: inout some BinaryFields) {
+        io(&id)
+    }
 }
 
 /// The permissions that a service and its sidecar proxy need.
@@ -36,11 +38,19 @@ struct ACLServiceIdentity: GoStruct, Sendable, Equatable {
             let datacenters = (identity.datacenters ?? []).sorted { $0.precedesInBytes($1) }
             guard let place = places[KVKey(identity.serviceName)] else {
                 places[KVKey(identity.serviceName)] = result.count
-                result.append(ACLServiceIdentity(serviceName: identity.serviceName, datacenters: datacenters))
+                result.append(
+                    ACLServiceIdentity(
+                        serviceName: identity.serviceName,
+                        datacenters: datacenters
+                    )
+                )
+
                 continue
             }
+
             result[place].datacenters = ((result[place].datacenters ?? []) + datacenters).sortedWithoutDuplicates
         }
+
         return result
     }
 
@@ -82,14 +92,22 @@ extension JSONObjectReader {
 struct ACLHash {
     private var bytes: [UInt8] = []
 
-    mutating func add(_ text: String) { bytes.append(contentsOf: text.utf8) }
+    mutating func add(_ text: String) {
+        bytes.append(contentsOf: text.utf8)
+    }
 
-    mutating func add(_ links: [ACLLink]) { for link in links { add(link.id) } }
+    mutating func add(_ links: [ACLLink]) {
+        for link in links {
+            add(link.id)
+        }
+    }
 
     mutating func add(_ identities: [ACLServiceIdentity]) {
         for identity in identities {
             add(identity.serviceName)
-            for datacenter in identity.datacenters ?? [] { add(datacenter) }
+            for datacenter in identity.datacenters ?? [] {
+                add(datacenter)
+            }
         }
     }
 
@@ -105,7 +123,9 @@ struct ACLHash {
             add(policy.templateID)
             add(policy.templateName)
             add(policy.variables?.name ?? "")
-            for datacenter in policy.datacenters ?? [] { add(datacenter) }
+            for datacenter in policy.datacenters ?? [] {
+                add(datacenter)
+            }
         }
     }
 
@@ -139,20 +159,30 @@ struct ACLStoredHash: GoValue, BinaryRecord, Sendable {
     /// Nil is shown as null.
     var bytes: [UInt8]?
 
-    mutating func fields(_ io: inout some BinaryFields) { io(&bytes) }
+    mutating func fields(_ io: inout some BinaryFields) {
+        io(&bytes)
+    }
 
     static var zeroValue: Self { Self() }
     static var goType: GoType { .bytes }
     static var filterKind: FilterKind? { nil }
     var isOmitted: Bool { bytes == nil }
     var filterValue: FilterValue? { nil }
+
     func structureHash(_ release: ConsulRelease) -> StructureHash {
         .list((bytes ?? []).map { .narrow(UInt64($0), bytes: 1) })
     }
 
-    func write(to json: inout JSONWriter) { json.base64(bytes) }
+    func write(to json: inout JSONWriter) {
+        json.base64(bytes)
+    }
 
-    static func read(_ name: String, or alias: String?, type: String?, from object: inout JSONObjectReader) -> Self? {
+    static func read(
+        _ name: String,
+        or alias: String?,
+        type: String?,
+        from object: inout JSONObjectReader
+    ) -> Self? {
         _ = object.string(name)
         return nil
     }

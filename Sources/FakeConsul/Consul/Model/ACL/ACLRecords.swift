@@ -36,7 +36,9 @@ struct ACLToken: Sendable, Equatable, ACLHashed {
             && templatedPolicies.isEmpty
     }
 
-    func isExpired(at now: Instant) -> Bool { expirationTime.map { $0 < now } ?? false }
+    func isExpired(at now: Instant) -> Bool {
+        expirationTime.map { $0 < now } ?? false
+    }
 
     func add(to sum: inout ACLHash) {
         sum.add(description)
@@ -50,10 +52,16 @@ struct ACLToken: Sendable, Equatable, ACLHashed {
 }
 
 extension ACLToken: GoStruct {
-    static let shape = JSONStruct.aliased("structs.ACLToken", adding: ["ExpirationTTL interface {}", "Hash string"])
+    static let shape = JSONStruct.aliased(
+        "structs.ACLToken",
+        adding: ["ExpirationTTL interface {}", "Hash string"]
+    )
 
     mutating func members(_ field: inout some FieldVisitor) {
-        if field.has(.tokenNames) { field("Name", &name, .omitEmpty) }
+        if field.has(.tokenNames) {
+            field("Name", &name, .omitEmpty)
+        }
+
         field("AccessorID", &accessorID)
         field("SecretID", &secretID)
         field("Description", &description)
@@ -61,9 +69,16 @@ extension ACLToken: GoStruct {
         field("Roles", &roles, .omitEmpty)
         field("ServiceIdentities", &serviceIdentities, .omitEmpty, type: "structs.ACLServiceIdentities")
         field("NodeIdentities", &nodeIdentities, .omitEmpty, type: "structs.ACLNodeIdentities")
+
         if field.has(.templatedPolicies) {
-            field("TemplatedPolicies", &templatedPolicies, .omitEmpty, type: "structs.ACLTemplatedPolicies")
+            field(
+                "TemplatedPolicies",
+                &templatedPolicies,
+                .omitEmpty,
+                type: "structs.ACLTemplatedPolicies"
+            )
         }
+
         field("Local", &isLocal)
         field("AuthMethod", &authMethod, .omitEmpty)
         field("ExpirationTime", &expirationTime, .omitEmpty)
@@ -96,10 +111,14 @@ struct ACLPolicy: GoStruct, Sendable, Equatable, ACLHashed {
         sum.add(name)
         sum.add(description)
         sum.add(rules)
-        for datacenter in datacenters ?? [] { sum.add(datacenter) }
+        for datacenter in datacenters ?? [] {
+            sum.add(datacenter)
+        }
     }
 
-    func holds(in datacenter: String) -> Bool { datacenters.map { $0.isEmpty || $0.contains(datacenter) } ?? true }
+    func holds(in datacenter: String) -> Bool {
+        datacenters.map { $0.isEmpty || $0.contains(datacenter) } ?? true
+    }
 
     static let shape = JSONStruct.aliased("structs.ACLPolicy", adding: ["Hash string"])
 
@@ -130,17 +149,23 @@ struct ACLPolicy: GoStruct, Sendable, Equatable, ACLHashed {
     /// The policies that every cluster has; their rules cannot be changed.
     static let builtin = [
         ACLPolicy(
-            id: globalManagementID, name: "global-management",
+            id: globalManagementID,
+            name: "global-management",
             description: "A built-in policy that grants read and write access to all Consul features",
-            rules: globalRules("write")),
+            rules: globalRules("write")
+        ),
         ACLPolicy(
-            id: "00000000-0000-0000-0000-000000000002", name: "builtin/global-read-only",
+            id: "00000000-0000-0000-0000-000000000002",
+            name: "builtin/global-read-only",
             description: "A built-in policy that grants read-only access to all Consul features",
-            rules: globalRules("read")),
+            rules: globalRules("read")
+        ),
     ]
 
     /// Returns the name of a built-in policy for error messages, or nil for other policies.
-    static func builtinName(_ id: String) -> String? { builtin.first { $0.id == id }?.name }
+    static func builtinName(_ id: String) -> String? {
+        builtin.first { $0.id == id }?.name
+    }
 
     /// Returns rules that grant one access level to everything. Clients can read this text, so it must equal Consul's.
     private static func globalRules(_ level: String) -> String {
@@ -148,9 +173,21 @@ struct ACLPolicy: GoStruct, Sendable, Equatable, ACLHashed {
         let whole: (String) -> String = { "\($0) = \"\(level)\"" }
         let service = "service_prefix \"\" {\n\tpolicy = \"\(level)\"\n\tintentions = \"\(level)\"\n}"
         let parts = [
-            "", whole("acl"), prefixed("agent"), prefixed("event"), prefixed("key"), whole("keyring"), prefixed("node"),
-            whole("operator"), whole("mesh"), whole("peering"), prefixed("query"), service, prefixed("session"),
+            "",
+            whole("acl"),
+            prefixed("agent"),
+            prefixed("event"),
+            prefixed("key"),
+            whole("keyring"),
+            prefixed("node"),
+            whole("operator"),
+            whole("mesh"),
+            whole("peering"),
+            prefixed("query"),
+            service,
+            prefixed("session"),
         ]
+
         return parts.joined(separator: "\n")
     }
 }
@@ -188,9 +225,16 @@ extension ACLRole: GoStruct {
         field("Policies", &policies, .omitEmpty)
         field("ServiceIdentities", &serviceIdentities, .omitEmpty, type: "structs.ACLServiceIdentities")
         field("NodeIdentities", &nodeIdentities, .omitEmpty, type: "structs.ACLNodeIdentities")
+
         if field.has(.templatedPolicies) {
-            field("TemplatedPolicies", &templatedPolicies, .omitEmpty, type: "structs.ACLTemplatedPolicies")
+            field(
+                "TemplatedPolicies",
+                &templatedPolicies,
+                .omitEmpty,
+                type: "structs.ACLTemplatedPolicies"
+            )
         }
+
         field("Hash", &storedHash)
         field.indexes(&indexes)
     }
@@ -235,7 +279,10 @@ extension ACLAuthMethod: GoStruct {
         field("DisplayName", &displayName, .omitEmpty)
         field("Description", &description, .omitEmpty)
         field("TokenLocality", &tokenLocality, .omitEmpty)
-        if field.has(.tokenNames) { field("TokenNameFormat", &tokenNameFormat, .omitEmpty) }
+
+        if field.has(.tokenNames) {
+            field("TokenNameFormat", &tokenNameFormat, .omitEmpty)
+        }
     }
 
     /// Keeps the order of the settings.
@@ -257,7 +304,9 @@ extension ACLAuthMethod: GoStruct {
 /// Grants a role, a policy or an identity to clients that log in with an auth method.
 struct ACLBindingRule: GoStruct, Sendable, Equatable {
     /// The kind of grant. `service` and `node` stand for identities.
-    enum BindType: String, Sendable { case service, node, role, policy, templatedPolicy = "templated-policy" }
+    enum BindType: String, Sendable {
+        case service, node, role, policy, templatedPolicy = "templated-policy"
+    }
 
     var id = ""
     var description = ""
@@ -281,7 +330,11 @@ struct ACLBindingRule: GoStruct, Sendable, Equatable {
         field("Selector", &selector)
         field("BindType", &bindType)
         field("BindName", &bindName)
-        if field.has(.templatedPolicies) { field("BindVars", &bindVars, .omitEmpty) }
+
+        if field.has(.templatedPolicies) {
+            field("BindVars", &bindVars, .omitEmpty)
+        }
+
         field.indexes(&indexes)
     }
 }

@@ -55,14 +55,19 @@ enum ACLResource: Sendable {
     /// The resource's name in Consul's error messages; empty if it has none.
     var name: String {
         switch self {
-        case .acl, .keyring, .mesh, .operator, .peering, .snapshot: ""
+        case .acl, .keyring, .mesh, .operator, .peering, .snapshot:
+            ""
         case .agent(let name), .event(let name), .intention(let name), .node(let name), .query(let name),
             .service(let name), .servicePrefix(let name), .session(let name):
             name
-        case .key(let key), .keyPrefix(let key): String(decoding: key.bytes, as: UTF8.self)
-        case .allNodes: "all nodes"
-        case .allServices: "all services"
-        case .anyService: "any service"
+        case .key(let key), .keyPrefix(let key):
+            String(decoding: key.bytes, as: UTF8.self)
+        case .allNodes:
+            "all nodes"
+        case .allServices:
+            "all services"
+        case .anyService:
+            "any service"
         }
     }
 }

@@ -14,7 +14,9 @@ struct ACLRules: Sendable, Equatable {
     }
 
     /// A kind of rule without a label: one value for the whole cluster.
-    enum Whole: String, CaseIterable, Sendable { case acl, keyring, `operator`, mesh, peering }
+    enum Whole: String, CaseIterable, Sendable {
+        case acl, keyring, `operator`, mesh, peering
+    }
 
     struct Rule: Sendable, Equatable {
         /// The name of the resources, or their prefix.
@@ -75,9 +77,13 @@ extension ACLRules {
     /// - Throws: Consul's error for the text, or for the first invalid rule.
     init(parsing text: String, isStrict: Bool = false) throws(FormatError) {
         guard !text.isEmpty else { return }
-        do throws(FormatError) { try read(HCLRecord(parsing: text, isStrict: isStrict)) } catch {
+
+        do throws(FormatError) {
+            try read(HCLRecord(parsing: text, isStrict: isStrict))
+        } catch {
             throw FormatError("Failed to parse ACL rules: \(error.message)")
         }
+
         try validate()
     }
 
@@ -88,21 +94,33 @@ extension ACLRules {
                 self[section].append(try Self.rule(record, section))
             }
         }
-        for whole in Whole.allCases where whole != .acl { self[whole] = try document.string(whole.rawValue) ?? "" }
+
+        for whole in Whole.allCases where whole != .acl {
+            self[whole] = try document.string(whole.rawValue) ?? ""
+        }
     }
 
     private static func rule(_ record: HCLRecord, _ section: Section) throws(FormatError) -> Rule {
         var rule = Rule(name: try record.key(for: section.nameField), policy: "")
         rule.policy = try record.string("Policy") ?? ""
-        if section.hasIntentions { rule.intentions = try record.string("Intentions") ?? "" }
+        if section.hasIntentions {
+            rule.intentions = try record.string("Intentions") ?? ""
+        }
         return rule
     }
 
     /// Consul's checks in Consul's order (`PolicyRules.Validate`).
     private func validate() throws(FormatError) {
         try validate(.acl)
-        for section in Section.allCases { for rule in self[section] { try validate(rule, section) } }
-        for whole in Whole.allCases where whole != .acl { try validate(whole) }
+        for section in Section.allCases {
+            for rule in self[section] {
+                try validate(rule, section)
+            }
+        }
+
+        for whole in Whole.allCases where whole != .acl {
+            try validate(whole)
+        }
     }
 
     private func validate(_ whole: Whole) throws(FormatError) {
@@ -148,10 +166,13 @@ extension ACLRules.Section {
     /// Returns the rule as Go's `%#v` formats Consul's struct.
     fileprivate func goText(of rule: ACLRules.Rule) -> String {
         var text = "&acl.\(goNames.type){\(nameField):\(GoQuote.quote(rule.name)), Policy:\(GoQuote.quote(rule.policy))"
-        if hasIntentions { text += ", Intentions:\(GoQuote.quote(rule.intentions))" }
+        if hasIntentions {
+            text += ", Intentions:\(GoQuote.quote(rule.intentions))"
+        }
         if ["KeyRule", "NodeRule", "ServiceRule"].contains(goNames.type) {
             text += ", EnterpriseRule:acl.EnterpriseRule{}"
         }
+
         return text + "}"
     }
 }

@@ -11,7 +11,10 @@ struct ACLTemplate: JSONWritable, Sendable {
     let rules: @Sendable (String) -> String
 
     private init(
-        _ number: Int, _ name: String, _ description: String, takesName: Bool = false,
+        _ number: Int,
+        _ name: String,
+        _ description: String,
+        takesName: Bool = false,
         rules: @escaping @Sendable (String) -> String
     ) {
         id = ACLUUID.reservedPrefix + "0\(number)"
@@ -21,7 +24,9 @@ struct ACLTemplate: JSONWritable, Sendable {
         self.rules = rules
     }
 
-    static func named(_ name: String) -> ACLTemplate? { all.first { $0.name == name } }
+    static func named(_ name: String) -> ACLTemplate? {
+        all.first { $0.name == name }
+    }
 
     // MARK: Policies
 
@@ -34,9 +39,11 @@ struct ACLTemplate: JSONWritable, Sendable {
         // followed by the 128-bit FNV-1a hash of an empty input.
         let id = Hex.encode(Array(rules.utf8)) + "6c62272e07bb014262b821756295c58d"
         return ACLPolicy(
-            id: id, name: "synthetic-policy-\(id)",
+            id: id,
+            name: "synthetic-policy-\(id)",
             description: "synthetic policy " + (purpose ?? "generated from templated policy: \(self.name)"),
-            rules: rules, datacenters: datacenters
+            rules: rules,
+            datacenters: datacenters
         ).hashed
     }
 
@@ -46,16 +53,25 @@ struct ACLTemplate: JSONWritable, Sendable {
         guard let name = variables?.name else {
             throw FormatError(GoMultiError.text(["Invalid type. Expected: object, given: null"]))
         }
-        if id == Self.service.id, !ACLNames.isIdentity(name) { throw Self.refusal(of: name, "service identity", " ") }
+
+        if id == Self.service.id, !ACLNames.isIdentity(name) {
+            throw Self.refusal(of: name, "service identity", " ")
+        }
+
         // Consul's text about nodes has two spaces here.
-        if id == Self.node.id, !ACLNames.isIdentity(name) { throw Self.refusal(of: name, "node identity", "  ") }
-        if name.isEmpty { throw FormatError(GoMultiError.text(["name is required"])) }
+        if id == Self.node.id, !ACLNames.isIdentity(name) {
+            throw Self.refusal(of: name, "node identity", "  ")
+        }
+        if name.isEmpty {
+            throw FormatError(GoMultiError.text(["name is required"]))
+        }
     }
 
     private static func refusal(of name: String, _ kind: String, _ gap: String) -> FormatError {
         FormatError(
             "\(kind) \(GoQuote.quote(name))\(gap)has an invalid name. "
-                + "Only lowercase alphanumeric characters, '-' and '_' are allowed")
+                + "Only lowercase alphanumeric characters, '-' and '_' are allowed"
+        )
     }
 
     // MARK: The templates
@@ -64,22 +80,43 @@ struct ACLTemplate: JSONWritable, Sendable {
     static let all = [apiGateway, dns, node, nomadClient, nomadServer, service]
 
     static let service = ACLTemplate(
-        3, "service", "Lets a service register itself and its sidecar proxy, and find all services", takesName: true
+        3,
+        "service",
+        "Lets a service register itself and its sidecar proxy, and find all services",
+        takesName: true
     ) { name in
         rule("service", name, "write") + rule("service", name + "-sidecar-proxy", "write") + rule("service_prefix")
             + rule("node_prefix")
     }
-    static let node = ACLTemplate(4, "node", "Lets a node register itself, and find all services", takesName: true) {
+
+    static let node = ACLTemplate(
+        4,
+        "node",
+        "Lets a node register itself, and find all services",
+        takesName: true
+    ) {
         rule("node", $0, "write") + rule("service_prefix")
     }
-    private static let dns = ACLTemplate(5, "dns", "Lets DNS find nodes, services and prepared queries") { _ in
+
+    private static let dns = ACLTemplate(
+        5,
+        "dns",
+        "Lets DNS find nodes, services and prepared queries"
+    ) { _ in
         rule("node_prefix") + rule("service_prefix") + rule("query_prefix")
     }
+
     private static let nomadServer = ACLTemplate(6, "nomad-server", "Permits what a Nomad server needs") { _ in
         "\nacl = \"write\"" + nomadRules
     }
-    private static let apiGateway = ACLTemplate(8, "api-gateway", "Permits what an API gateway needs", takesName: true)
-    { "mesh = \"read\"" + rule("node_prefix") + rule("service_prefix") + rule("service", $0, "write") }
+
+    private static let apiGateway = ACLTemplate(
+        8,
+        "api-gateway",
+        "Permits what an API gateway needs",
+        takesName: true
+    ) { "mesh = \"read\"" + rule("node_prefix") + rule("service_prefix") + rule("service", $0, "write") }
+
     private static let nomadClient = ACLTemplate(9, "nomad-client", "Permits what a Nomad client needs") { _ in
         String((nomadRules + rule("key_prefix", indentation: "  ")).dropFirst())
     }
@@ -88,9 +125,14 @@ struct ACLTemplate: JSONWritable, Sendable {
         rule("agent_prefix", indentation: "  ") + rule("node_prefix", indentation: "  ")
         + rule("service_prefix", "", "write", indentation: "  ")
 
-    private static func rule(_ kind: String, _ name: String = "", _ level: String = "read", indentation: String = "\t")
-        -> String
-    { "\n\(kind) \"\(name)\" {\n\(indentation)policy = \"\(level)\"\n}" }
+    private static func rule(
+        _ kind: String,
+        _ name: String = "",
+        _ level: String = "read",
+        indentation: String = "\t"
+    ) -> String {
+        "\n\(kind) \"\(name)\" {\n\(indentation)policy = \"\(level)\"\n}"
+    }
 
     func write(to json: inout JSONWriter) {
         let schema = #"{"type":"object","properties":{"name":{"type":"string","minLength":1}},"required":["name"]}"#
@@ -110,7 +152,10 @@ extension ACLServiceIdentity {
     func policy(_ release: ConsulRelease = .standard) -> ACLPolicy {
         let purpose = "for service identity \(GoQuote.quote(serviceName))"
         return ACLTemplate.service.policy(
-            for: serviceName, datacenters: datacenters, purpose: release.has(.templatedPolicies) ? nil : purpose)
+            for: serviceName,
+            datacenters: datacenters,
+            purpose: release.has(.templatedPolicies) ? nil : purpose
+        )
     }
 }
 
@@ -118,7 +163,10 @@ extension ACLNodeIdentity {
     func policy(_ release: ConsulRelease = .standard) -> ACLPolicy {
         let purpose = "for node identity \(GoQuote.quote(nodeName))"
         return ACLTemplate.node.policy(
-            for: nodeName, datacenters: [datacenter], purpose: release.has(.templatedPolicies) ? nil : purpose)
+            for: nodeName,
+            datacenters: [datacenter],
+            purpose: release.has(.templatedPolicies) ? nil : purpose
+        )
     }
 }
 
@@ -128,9 +176,12 @@ extension JSONValue {
         let policy =
             if self["TemplateName"] != nil {
                 (try? ACLTemplatedPolicy(json: json))?.policy
-            } else if self["NodeName"] != nil { (try? ACLNodeIdentity(json: json))?.policy(release) } else {
+            } else if self["NodeName"] != nil {
+                (try? ACLNodeIdentity(json: json))?.policy(release)
+            } else {
                 (try? ACLServiceIdentity(json: json))?.policy(release)
             }
+
         return policy.map { ($0.description, $0.rules) }
     }
 }
@@ -142,7 +193,9 @@ struct ACLTemplatedPolicy: GoStruct, Sendable, Equatable {
 
         static let shape = JSONStruct.plain("structs.ACLTemplatedPolicyVariables")
 
-        mutating func members(_ field: inout some FieldVisitor) { field("name", &name, .omitEmpty) }
+        mutating func members(_ field: inout some FieldVisitor) {
+            field("name", &name, .omitEmpty)
+        }
     }
 
     var templateID = ""

@@ -13,12 +13,15 @@ enum AuthMethodKind: Sendable {
     init(_ method: ACLAuthMethod, _ release: ConsulRelease) throws(FormatError) {
         let config = method.config ?? .null
         switch method.type {
-        case "jwt": self = .jwt(try JWTAuthMethod(config, release))
+        case "jwt":
+            self = .jwt(try JWTAuthMethod(config, release))
         case "kubernetes":
             try KubernetesAuthMethod.validate(config, release)
             self = .kubernetes
-        case "aws-iam": self = .aws(try AWSAuthMethod(config, release))
-        default: throw FormatError("no auth method registered with type: \(method.type)")
+        case "aws-iam":
+            self = .aws(try AWSAuthMethod(config, release))
+        default:
+            throw FormatError("no auth method registered with type: \(method.type)")
         }
     }
 
@@ -31,12 +34,19 @@ enum AuthMethodKind: Sendable {
     /// An identity with all the fields that this method provides, each of them empty.
     var blankIdentity: VerifiedIdentity {
         switch self {
-        case .jwt(let method): method.blankIdentity
+        case .jwt(let method):
+            method.blankIdentity
         case .kubernetes:
             VerifiedIdentity(
-                variables: StringMap(["namespace", "name", "uid"].map { (key: "serviceaccount." + $0, value: "") }),
-                fields: KubernetesAccount())
-        case .aws(let method): method.blankIdentity
+                variables: StringMap(
+                    ["namespace", "name", "uid"].map {
+                        (key: "serviceaccount." + $0, value: "")
+                    }
+                ),
+                fields: KubernetesAccount()
+            )
+        case .aws(let method):
+            method.blankIdentity
         }
     }
 
@@ -56,14 +66,20 @@ enum AuthMethodKind: Sendable {
 extension LooseObjectReader {
     /// Reads the configuration of a method. Unknown keys are errors (`authmethod.ParseConfig`).
     static func readMethod<Value>(
-        _ config: JSONValue, _ release: ConsulRelease, _ fields: (inout LooseObjectReader) -> Value
+        _ config: JSONValue,
+        _ release: ConsulRelease,
+        _ fields: (inout LooseObjectReader) -> Value
     ) throws(FormatError) -> Value {
         do throws(FormatError) {
             let (value, unused) = try read(config, options: Options(release: release), fields)
-            if unused.isEmpty { return value }
+            if unused.isEmpty {
+                return value
+            }
             let keys = unused.sorted { $0.precedesInBytes($1) }.joined(separator: ", ")
             throw failure(["'' has invalid keys: \(keys)"], release)
-        } catch { throw FormatError("error decoding config: \(error.message)") }
+        } catch {
+            throw FormatError("error decoding config: \(error.message)")
+        }
     }
 }
 
@@ -77,10 +93,14 @@ enum KubernetesAuthMethod {
         guard !certificate.isEmpty else { throw FormatError("Config.CACert is required") }
         guard (try? Certificate(pem: certificate)) != nil else {
             throw FormatError(
-                "error parsing kubernetes ca cert: data does not contain any valid RSA or ECDSA certificates")
+                "error parsing kubernetes ca cert: data does not contain any valid RSA or ECDSA certificates"
+            )
         }
         guard !token.isEmpty else { throw FormatError("Config.ServiceAccountJWT is required") }
-        do throws(CryptoError) { _ = try JSONWebSignature(token) } catch {
+
+        do throws(CryptoError) {
+            _ = try JSONWebSignature(token)
+        } catch {
             throw FormatError("Config.ServiceAccountJWT is not a valid JWT: \(error.message)")
         }
     }
@@ -103,13 +123,23 @@ struct AWSAuthMethod: Sendable {
             endpoints = ["STSEndpoint", "IAMEndpoint"].map { ($0, object.string($0)) }
             _ = object.strings("AllowedSTSHeaderValues")
         }
+
         guard !principals.isEmpty else {
             throw FormatError("BoundIAMPrincipalARNs is required and must have at least 1 entry")
         }
-        for principal in principals { try check(principal) }
-        if !tags.isEmpty && !hasDetails { throw FormatError("Must set EnableIAMEntityDetails=true to use IAMUserTags") }
+
+        for principal in principals {
+            try check(principal)
+        }
+
+        if !tags.isEmpty && !hasDetails {
+            throw FormatError("Must set EnableIAMEntityDetails=true to use IAMUserTags")
+        }
+
         for (name, url) in endpoints where !url.isEmpty {
-            if let reason = Self.refusal(of: url) { throw FormatError("\(name) is invalid: \(reason)") }
+            if let reason = Self.refusal(of: url) {
+                throw FormatError("\(name) is invalid: \(reason)")
+            }
         }
     }
 
@@ -122,6 +152,7 @@ struct AWSAuthMethod: Sendable {
                 throw FormatError("Only one wildcard is allowed at the end of the bound IAM principal ARN")
             }
         }
+
         let parts = principal.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
         guard parts.count == 6, parts[0] == "arn", ["iam", "sts"].contains(parts[2]) else {
             throw FormatError("Invalid principal ARN: \(GoQuote.quote(principal))")
@@ -132,7 +163,9 @@ struct AWSAuthMethod: Sendable {
         do throws(FormatError) {
             let url = try ClientURL(parsing: endpoint)
             return url.scheme.isEmpty || url.host.isEmpty ? "url is invalid: \(GoQuote.quote(endpoint))" : nil
-        } catch { return "parse \(GoQuote.quote(endpoint)): \(error.message)" }
+        } catch {
+            return "parse \(GoQuote.quote(endpoint)): \(error.message)"
+        }
     }
 
     var blankIdentity: VerifiedIdentity {
@@ -141,7 +174,8 @@ struct AWSAuthMethod: Sendable {
             + (hasDetails ? ["entity_path"] + tags.map { "entity_tags." + $0 } : [])
         return VerifiedIdentity(
             variables: StringMap(names.map { (key: $0, value: "") }),
-            fields: AWSEntity(tags: StringMap(tags.map { (key: $0, value: "") })))
+            fields: AWSEntity(tags: StringMap(tags.map { (key: $0, value: "") }))
+        )
     }
 }
 
@@ -187,7 +221,9 @@ struct KubernetesAccount: Sendable, Filterable {
 
     static let filterSchema = FilterSchema(("serviceaccount", .record(account)))
 
-    func filterValue(_ field: String) -> FilterValue? { field == "serviceaccount" ? .record(self) : .string("") }
+    func filterValue(_ field: String) -> FilterValue? {
+        field == "serviceaccount" ? .record(self) : .string("")
+    }
 }
 
 /// A user or role of AWS.
@@ -195,10 +231,16 @@ struct AWSEntity: Sendable, Filterable {
     var tags = StringMap()
 
     static let filterSchema = FilterSchema(
-        ("entity_name", .string), ("entity_id", .string), ("account_id", .string), ("entity_path", .string),
-        ("entity_tags", .stringMap))
+        ("entity_name", .string),
+        ("entity_id", .string),
+        ("account_id", .string),
+        ("entity_path", .string),
+        ("entity_tags", .stringMap)
+    )
 
-    func filterValue(_ field: String) -> FilterValue? { field == "entity_tags" ? tags.filterValue : .string("") }
+    func filterValue(_ field: String) -> FilterValue? {
+        field == "entity_tags" ? tags.filterValue : .string("")
+    }
 }
 
 /// The name in a binding rule, with `${...}` for variables of the identity.
@@ -206,15 +248,22 @@ enum BindNameTemplate {
     /// Replaces the variables in a text with their values, by default in lowercase.
     ///
     /// - Throws: HIL's error for an invalid text or an unknown variable.
-    static func filled(_ text: String, with variables: StringMap, keepsCase: Bool = false) throws(FormatError) -> String
-    {
+    static func filled(
+        _ text: String,
+        with variables: StringMap,
+        keepsCase: Bool = false
+    ) throws(FormatError) -> String {
         let dollar = UInt8(ascii: "$")
         // A text without variables stays unchanged, even if it contains `$$`.
         guard zip(text.utf8, text.utf8.dropFirst()).contains(where: { $0 == dollar && $1 == UInt8(ascii: "{") }) else {
             return text
         }
+
         var scope = HILScope()
-        for (name, value) in variables.pairs { scope.variables[name] = keepsCase ? value : value.lowercased() }
+        for (name, value) in variables.pairs {
+            scope.variables[name] = keepsCase ? value : value.lowercased()
+        }
+
         return try scope.evaluate(try HILParser.parse(text))
     }
 }

@@ -8,7 +8,8 @@ struct CompiledACLRules: Sendable {
 
     init(_ policies: [ACLRules]) {
         func table(
-            _ section: ACLRules.Section, _ prefixes: ACLRules.Section,
+            _ section: ACLRules.Section,
+            _ prefixes: ACLRules.Section,
             _ policy: (ACLRules.Rule) -> String = { $0.policy }
         ) -> ACLRuleTable {
             func levels(_ section: ACLRules.Section) -> [(name: KVKey, level: ACLLevel)] {
@@ -18,10 +19,12 @@ struct CompiledACLRules: Sendable {
             }
             return ACLRuleTable(exact: levels(section), prefixes: levels(prefixes))
         }
+
         var wholes: [ACLRules.Whole: ACLLevel] = [:]
         for whole in ACLRules.Whole.allCases {
             wholes[whole] = ACLLevel(policies.map { $0[whole] }.reduce("", ACLLevel.first))
         }
+
         self.wholes = wholes
         agents = table(.agent, .agentPrefix)
         events = table(.event, .eventPrefix)
@@ -48,22 +51,36 @@ struct CompiledACLRules: Sendable {
 
     private func namedDecision(_ access: ACLAccess, _ resource: ACLResource) -> ACLDecision {
         switch resource {
-        case .agent(let name): agents.decision(access, KVKey(name))
-        case .event(let name): events.decision(access, KVKey(name))
-        case .intention("*"): access == .write ? intentions.allAllowed(.write) : intentions.anyAllowed(access)
-        case .intention(let name): intentions.decision(access, KVKey(name))
-        case .key(let key): keys.decision(access, key)
+        case .agent(let name):
+            agents.decision(access, KVKey(name))
+        case .event(let name):
+            events.decision(access, KVKey(name))
+        case .intention("*"):
+            access == .write ? intentions.allAllowed(.write) : intentions.anyAllowed(access)
+        case .intention(let name):
+            intentions.decision(access, KVKey(name))
+        case .key(let key):
+            keys.decision(access, key)
         case .keyPrefix(let key):
             access == .write ? keys.allAllowed(.write, beginning: key) : keys.decision(access, key)
-        case .node(let name): nodes.decision(access, KVKey(name))
-        case .allNodes: nodes.allAllowed(access)
-        case .query(let name): queries.decision(access, KVKey(name))
-        case .service(let name): services.decision(access, KVKey(name))
-        case .allServices: services.allAllowed(access)
-        case .servicePrefix(let prefix): services.allAllowed(access, beginning: KVKey(prefix))
-        case .anyService: services.anyAllowed(access)
-        case .session(let name): sessions.decision(access, KVKey(name))
-        default: .undecided
+        case .node(let name):
+            nodes.decision(access, KVKey(name))
+        case .allNodes:
+            nodes.allAllowed(access)
+        case .query(let name):
+            queries.decision(access, KVKey(name))
+        case .service(let name):
+            services.decision(access, KVKey(name))
+        case .allServices:
+            services.allAllowed(access)
+        case .servicePrefix(let prefix):
+            services.allAllowed(access, beginning: KVKey(prefix))
+        case .anyService:
+            services.anyAllowed(access)
+        case .session(let name):
+            sessions.decision(access, KVKey(name))
+        default:
+            .undecided
         }
     }
 }
@@ -72,7 +89,9 @@ extension ACLRules.Rule {
     /// The access level for the service's intentions. By default, access to the service includes reading them, but not
     /// writing them. As in Consul, only lowercase levels count here.
     fileprivate var effectiveIntentions: String {
-        if !intentions.isEmpty { return intentions }
+        if !intentions.isEmpty {
+            return intentions
+        }
         return policy == "read" || policy == "write" ? "read" : "deny"
     }
 }
@@ -82,8 +101,10 @@ extension ACLRules {
     fileprivate static func merged(_ rules: [Rule]) -> [KVKey: Rule] {
         Dictionary(rules.map { (KVKey($0.name), $0) }) { known, rule in
             Rule(
-                name: known.name, policy: ACLLevel.first(known.policy, rule.policy),
-                intentions: ACLLevel.first(known.intentions, rule.intentions))
+                name: known.name,
+                policy: ACLLevel.first(known.policy, rule.policy),
+                intentions: ACLLevel.first(known.intentions, rule.intentions)
+            )
         }
     }
 }
@@ -116,44 +137,62 @@ struct ACLRuleTable: Sendable {
     private var prefixLengths: [Int] = []
 
     init(exact: [(name: KVKey, level: ACLLevel)], prefixes: [(name: KVKey, level: ACLLevel)]) {
-        for (name, level) in exact { leaves[name, default: Leaf()].exact = level }
-        for (name, level) in prefixes { leaves[name, default: Leaf()].prefix = level }
+        for (name, level) in exact {
+            leaves[name, default: Leaf()].exact = level
+        }
+
+        for (name, level) in prefixes {
+            leaves[name, default: Leaf()].prefix = level
+        }
+
         prefixLengths = Set(prefixes.map(\.name.bytes.count)).sorted(by: >)
     }
 
     /// Returns the access level for a name, or nil if no rule applies.
     func level(of name: KVKey) -> ACLLevel? {
-        if leaves.isEmpty { return nil }
+        if leaves.isEmpty {
+            return nil
+        }
         return leaves[name]?.exact ?? prefixLevel(of: name)
     }
 
     private func prefixLevel(of name: KVKey) -> ACLLevel? {
         for length in prefixLengths where length <= name.bytes.count {
-            if let level = leaves[name.prefix(length)]?.prefix { return level }
+            if let level = leaves[name.prefix(length)]?.prefix {
+                return level
+            }
         }
         return nil
     }
 
-    func decision(_ access: ACLAccess, _ name: KVKey) -> ACLDecision { ACLDecision(level(of: name), access) }
+    func decision(_ access: ACLAccess, _ name: KVKey) -> ACLDecision {
+        ACLDecision(level(of: name), access)
+    }
 
     /// Returns `.allow` if any rule allows the access (`anyAllowed`).
     func anyAllowed(_ access: ACLAccess) -> ACLDecision {
         let everything = ACLDecision(leaves[.empty]?.prefix, access)
-        if everything == .allow { return .allow }
+        if everything == .allow {
+            return .allow
+        }
         return leaves.values.contains { $0.has(access, isAllowed: true) } ? .allow : everything
     }
 
     /// Returns `.allow` if a rule for all names allows the access and no other rule denies it (`allAllowed`).
     func allAllowed(_ access: ACLAccess) -> ACLDecision {
         let everything = ACLDecision(leaves[.empty]?.prefix, access)
-        if everything == .deny { return .deny }
+        if everything == .deny {
+            return .deny
+        }
         return leaves.values.contains { $0.has(access, isAllowed: false) } ? .deny : everything
     }
 
     /// Returns `.allow` if the access is allowed for the prefix and no rule below it denies it (`KeyWritePrefix`).
     func allAllowed(_ access: ACLAccess, beginning prefix: KVKey) -> ACLDecision {
         let base = ACLDecision(prefixLevel(of: prefix), access)
-        if base == .deny { return .deny }
+        if base == .deny {
+            return .deny
+        }
         return leaves.contains { $0.hasPrefix(prefix) && $1.has(access, isAllowed: false) } ? .deny : base
     }
 }

@@ -8,19 +8,28 @@ struct JSONWebKey: Sendable, BinaryRecord {
 
     var publicKey: PublicKey? { try? PublicKey(info: info) }
 
-    mutating func fields(_ io: inout some BinaryFields) { io(&id, &info) }
+    mutating func fields(_ io: inout some BinaryFields) {
+        io(&id, &info)
+    }
 
     /// Parses a key set. As in go-jose, one invalid key makes the whole set invalid.
     static func parseSet(_ document: JSONValue) throws(FormatError) -> [JSONWebKey] {
-        let list = try JSONObjectReader.read(document, .plain("jose.JSONWebKeySet"), refusesUnknown: false) {
+        let list = try JSONObjectReader.read(
+            document,
+            .plain("jose.JSONWebKeySet"),
+            refusesUnknown: false
+        ) {
             $0.interface("keys")
         }
+
         guard let list, !list.isNull else { return [] }
         guard case .array(let elements) = list else {
             throw FormatError(
                 "json: cannot unmarshal \(list.goKind) into Go struct field JSONWebKeySet.keys of type "
-                    + "[]jose.JSONWebKey")
+                    + "[]jose.JSONWebKey"
+            )
         }
+
         return try elements.map { (element) throws(FormatError) in try parse(element) }
     }
 
@@ -28,17 +37,26 @@ struct JSONWebKey: Sendable, BinaryRecord {
         guard case .object = key else {
             throw FormatError("json: cannot unmarshal \(key.goKind) into Go value of type jose.rawJSONWebKey")
         }
+
         let publicKey: PublicKey?
         switch key.text("kty") {
-        case "RSA": publicKey = try rsaKey(key)
-        case "EC": publicKey = try ellipticCurveKey(key)
+        case "RSA":
+            publicKey = try rsaKey(key)
+        case "EC":
+            publicKey = try ellipticCurveKey(key)
         case "OKP" where key.text("crv") == "Ed25519":
-            guard let point = try bytes("x", of: key) else { throw failure("invalid Ed key, missing x value") }
+            guard let point = try bytes("x", of: key) else {
+                throw failure("invalid Ed key, missing x value")
+            }
             publicKey = .ed25519(point)
-        case "oct": publicKey = nil
-        case "": throw failure("missing json web key type")
-        default: throw failure("unsupported key type/format")
+        case "oct":
+            publicKey = nil
+        case "":
+            throw failure("missing json web key type")
+        default:
+            throw failure("unsupported key type/format")
         }
+
         try checkCertificates(of: key, against: publicKey)
         // go-jose does not verify with a key that has its private part.
         let isPrivate = try bytes("d", of: key) != nil
@@ -63,20 +81,29 @@ struct JSONWebKey: Sendable, BinaryRecord {
         }
         guard x.count == curve.size else { throw failure("invalid EC public key, wrong length for x") }
         guard y.count == curve.size else { throw failure("invalid EC public key, wrong length for y") }
+
         let uncompressed: [UInt8] = [4] + x + y
         guard curve.group.isPublicKey(uncompressed) else {
             throw failure("invalid EC key, X/Y are not on declared curve")
         }
+
         return .ec(curve, point: uncompressed)
     }
 
     /// Checks that the first certificate in `x5c`, if there is one, is for the same key.
-    private static func checkCertificates(of key: JSONValue, against publicKey: PublicKey?) throws(FormatError) {
+    private static func checkCertificates(
+        of key: JSONValue,
+        against publicKey: PublicKey?
+    ) throws(FormatError) {
         guard let first = key.list("x5c").first else { return }
+
         let certificate: Certificate
-        do throws(FormatError) { certificate = try Certificate(der: Base64.standard.decode(first.text)) } catch {
+        do throws(FormatError) {
+            certificate = try Certificate(der: Base64.standard.decode(first.text))
+        } catch {
             throw failure("failed to unmarshal x5c field: \(error.message)")
         }
+
         if let publicKey, certificate.publicKey != publicKey {
             throw failure("invalid JWK, public keys in key and x5c fields do not match")
         }
@@ -87,5 +114,7 @@ struct JSONWebKey: Sendable, BinaryRecord {
         return try Base64.rawURL.decode(value.text)
     }
 
-    private static func failure(_ message: String) -> FormatError { FormatError("go-jose/go-jose: " + message) }
+    private static func failure(_ message: String) -> FormatError {
+        FormatError("go-jose/go-jose: " + message)
+    }
 }

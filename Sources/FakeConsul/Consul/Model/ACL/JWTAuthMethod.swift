@@ -48,11 +48,14 @@ struct JWTAuthMethod: Sendable {
             notBeforeLeeway = Int64(object.int("NotBeforeLeeway", type: "time.Duration"))
             clockSkewLeeway = Int64(object.int("ClockSkewLeeway", type: "time.Duration"))
         }
+
         remoteSource = try Self.remoteSource(settings)
         keys = try Self.keys(settings.publicKeys)
+
         for algorithm in supportedAlgorithms where !Self.algorithms.contains(algorithm) {
             throw FormatError("Invalid supported algorithm: \(algorithm)")
         }
+
         try Self.validate(claimMappings, "ClaimMappings")
         try Self.validate(listClaimMappings, "ListClaimMappings")
     }
@@ -61,27 +64,43 @@ struct JWTAuthMethod: Sendable {
 
     /// Validates the sources of keys. Returns nil if the keys are in the configuration.
     private static func remoteSource(_ settings: Settings) throws(FormatError) -> RemoteSource? {
-        let sources = [!settings.discoveryURL.isEmpty, !settings.publicKeys.isEmpty, !settings.jwksURL.isEmpty]
+        let sources = [
+            !settings.discoveryURL.isEmpty,
+            !settings.publicKeys.isEmpty,
+            !settings.jwksURL.isEmpty,
+        ]
+
         guard sources.count(where: { $0 }) == 1 else {
             throw FormatError(
-                "exactly one of 'JWTValidationPubKeys', 'JWKSURL', or 'OIDCDiscoveryURL' must be set for type \"jwt\"")
+                "exactly one of 'JWTValidationPubKeys', 'JWKSURL', or 'OIDCDiscoveryURL' must be set for type \"jwt\""
+            )
         }
+
         if settings.jwksURL.isEmpty && !settings.jwksCACert.isEmpty {
             throw FormatError("'JWKSCACert' should not be set unless 'JWKSURL' is set")
         }
+
         try validate(caCertificates: settings.jwksCACert, "JWKSCACert")
         if settings.discoveryURL.isEmpty && !settings.discoveryCACert.isEmpty {
             throw FormatError("'OIDCDiscoveryCACert' should not be set unless 'OIDCDiscoveryURL' is set")
         }
+
         try validate(caCertificates: settings.discoveryCACert, "OIDCDiscoveryCACert")
         if !settings.jwksURL.isEmpty {
             let request = FetchRequest(url: settings.jwksURL, caCertificates: settings.jwksCACert)
             return RemoteSource(request: request, issuer: nil)
         }
+
         let issuer = settings.discoveryURL
-        if issuer.isEmpty { return nil }
+        if issuer.isEmpty {
+            return nil
+        }
+
         let url = (issuer.hasSuffix("/") ? issuer : issuer + "/") + ".well-known/openid-configuration"
-        return RemoteSource(request: FetchRequest(url: url, caCertificates: settings.discoveryCACert), issuer: issuer)
+        return RemoteSource(
+            request: FetchRequest(url: url, caCertificates: settings.discoveryCACert),
+            issuer: issuer
+        )
     }
 
     private static func validate(caCertificates pem: String, _ field: String) throws(FormatError) {
@@ -96,10 +115,13 @@ struct JWTAuthMethod: Sendable {
     private static func keys(_ texts: [String]) throws(FormatError) -> [PublicKey] {
         var keys: [PublicKey] = []
         for (index, text) in texts.enumerated() {
-            do throws(CryptoError) { keys.append(try PublicKey(pem: text)) } catch {
+            do throws(CryptoError) {
+                keys.append(try PublicKey(pem: text))
+            } catch {
                 throw FormatError("error parsing public key JWTValidationPubKeys[\(index)]: \(error.message)")
             }
         }
+
         return keys
     }
 
@@ -120,18 +142,28 @@ struct JWTAuthMethod: Sendable {
             variables: StringMap(names.map { (key: "value." + $0, value: "") }),
             fields: JWTClaims(
                 values: StringMap(names.map { (key: $0, value: "") }),
-                lists: SortedMap(listClaimMappings.pairs.map { (key: $0.value, value: []) })))
+                lists: SortedMap(listClaimMappings.pairs.map { (key: $0.value, value: []) })
+            )
+        )
     }
 
     func identity(of token: String, at now: Instant) throws(FormatError) -> VerifiedIdentity {
         guard !token.isEmpty else { throw FormatError("missing jwt") }
+
         let signed: JSONWebSignature
-        do throws(CryptoError) { signed = try JSONWebSignature(token) } catch {
+        do throws(CryptoError) {
+            signed = try JSONWebSignature(token)
+        } catch {
             throw FormatError("error parsing token: \(error.message)")
         }
+
         guard keys.contains(where: { signed.isSigned(by: $0) }),
-            let claims = try? JSONParser.parse(signed.payload, .whole), let registered = RegisteredClaims(claims)
-        else { throw FormatError("no known key successfully validated the token signature") }
+            let claims = try? JSONParser.parse(signed.payload, .whole),
+            let registered = RegisteredClaims(claims)
+        else {
+            throw FormatError("no known key successfully validated the token signature")
+        }
+
         try validate(registered, at: now)
         return try identity(from: claims)
     }
@@ -140,7 +172,10 @@ struct JWTAuthMethod: Sendable {
     func identity(from claims: JSONValue) throws(FormatError) -> VerifiedIdentity {
         let extracted = try extract(from: claims)
         var identity = blankIdentity
-        for (name, value) in extracted.values.pairs { identity.variables["value." + name] = value }
+        for (name, value) in extracted.values.pairs {
+            identity.variables["value." + name] = value
+        }
+
         identity.fields = extracted
         return identity
     }
@@ -162,23 +197,33 @@ struct JWTAuthMethod: Sendable {
         if claims.notBefore == 0 {
             claims.notBefore = claims.issuedAt != 0 ? claims.issuedAt : claims.expiry &- Self.seconds(notBeforeLeeway)
         }
+
         let skew = clockSkewLeeway < 0 ? 0 : clockSkewLeeway == 0 ? Self.defaultClockSkew : clockSkewLeeway
         do throws(FormatError) {
             try validate(claims, at: now, skew: .nanoseconds(skew))
             try validate(audience: claims.audience)
-        } catch { throw FormatError("error validating claims: \(error.message)") }
+        } catch {
+            throw FormatError("error validating claims: \(error.message)")
+        }
     }
 
     private static func seconds(_ leeway: Int64) -> Int64 {
         leeway < 0 ? 0 : leeway == 0 ? defaultLeeway : leeway / 1_000_000_000
     }
 
-    private func validate(_ claims: RegisteredClaims, at now: Instant, skew: Duration) throws(FormatError) {
+    private func validate(
+        _ claims: RegisteredClaims,
+        at now: Instant,
+        skew: Duration
+    ) throws(FormatError) {
         let prefix = "square/go-jose/jwt: validation "
         if !boundIssuer.isEmpty && claims.issuer != boundIssuer {
             throw FormatError(prefix + "failed, invalid issuer claim (iss)")
         }
-        if (now + skew).seconds < claims.notBefore { throw FormatError(prefix + "failed, token not valid yet (nbf)") }
+        if (now + skew).seconds < claims.notBefore {
+            throw FormatError(prefix + "failed, token not valid yet (nbf)")
+        }
+
         let late = now - skew
         if late.seconds > claims.expiry || (late.seconds == claims.expiry && late.nanoseconds % 1_000_000_000 > 0) {
             throw FormatError(prefix + "failed, token is expired (exp)")
@@ -190,7 +235,9 @@ struct JWTAuthMethod: Sendable {
 
     func validate(audience: [String]) throws(FormatError) {
         if boundAudiences.isEmpty {
-            guard audience.isEmpty else { throw FormatError("audience claim found in JWT but no audiences are bound") }
+            guard audience.isEmpty else {
+                throw FormatError("audience claim found in JWT but no audiences are bound")
+            }
         } else if !boundAudiences.contains(where: { audience.contains($0) }) {
             throw FormatError("aud claim does not match any bound audience")
         }
@@ -204,41 +251,57 @@ struct JWTAuthMethod: Sendable {
             guard let value = Self.claim(source, in: claims) else { continue }
             guard let text = Self.text(value) else {
                 throw FormatError(
-                    "error converting claim '\(source)' to string from unknown type \(Self.goType(value))")
+                    "error converting claim '\(source)' to string from unknown type \(Self.goType(value))"
+                )
             }
+
             found.values[target] = text
         }
+
         for (source, target) in listClaimMappings.pairs {
             guard let value = Self.claim(source, in: claims) else { continue }
             found.lists[target] = try Self.texts(value, source)
         }
+
         return found
     }
 
     private static func texts(_ value: JSONValue, _ source: String) throws(FormatError) -> [String] {
         let name = GoQuote.quote(source)
         var elements = [value]
-        if case .array(let found) = value { elements = found }
-        if case .object = value { throw FormatError("\(name) list claim could not be converted to string list") }
+        if case .array(let found) = value {
+            elements = found
+        }
+        if case .object = value {
+            throw FormatError("\(name) list claim could not be converted to string list")
+        }
+
         var texts: [String] = []
         for element in elements {
             guard let text = text(element) else {
                 let shown = GoValueText(readsIntegers: false).text(element)
                 throw FormatError("value \(shown) in \(name) list claim could not be parsed as string")
             }
-            if !text.isEmpty { texts.append(text) }
+
+            if !text.isEmpty {
+                texts.append(text)
+            }
         }
+
         return texts
     }
 
     /// Returns a claim by its name or, if it begins with a slash, by a JSON pointer (RFC 6901).
     private static func claim(_ name: String, in claims: JSONValue) -> JSONValue? {
         guard name.hasPrefix("/") else { return present(member(name, of: claims)) }
+
         var value = claims
         for part in name.dropFirst().split(separator: "/", omittingEmptySubsequences: false) {
             let name = part.split(separator: "~1", omittingEmptySubsequences: false).joined(separator: "/").split(
-                separator: "~0", omittingEmptySubsequences: false
+                separator: "~0",
+                omittingEmptySubsequences: false
             ).joined(separator: "~")
+
             switch value {
             case .object:
                 guard let found = member(name, of: value) else { return nil }
@@ -246,9 +309,11 @@ struct JWTAuthMethod: Sendable {
             case .array(let elements):
                 guard let index = Int(name), elements.indices.contains(index) else { return nil }
                 value = elements[index]
-            default: return nil
+            default:
+                return nil
             }
         }
+
         return present(value)
     }
 
@@ -259,24 +324,31 @@ struct JWTAuthMethod: Sendable {
     }
 
     private static func present(_ value: JSONValue?) -> JSONValue? {
-        if case .null? = value { return nil }
+        if case .null? = value {
+            return nil
+        }
         return value
     }
 
     /// Converts a value to a string. Numbers lose their fraction, as in Consul.
     private static func text(_ value: JSONValue) -> String? {
         switch value {
-        case .string(let text): return text
-        case .bool(let flag): return flag ? "true" : "false"
+        case .string(let text):
+            return text
+        case .bool(let flag):
+            return flag ? "true" : "false"
         case .number(let text):
             let number = Double(text) ?? 0
             return String(number.magnitude < 0x1p63 ? Int64(number) : .min)
-        case .null, .array, .object: return nil
+        case .null, .array, .object:
+            return nil
         }
     }
 
     private static func goType(_ value: JSONValue) -> String {
-        if case .array = value { return "[]interface {}" }
+        if case .array = value {
+            return "[]interface {}"
+        }
         return "map[string]interface {}"
     }
 }
@@ -291,34 +363,48 @@ struct RegisteredClaims {
     /// Returns nil if a claim has the wrong type.
     init?(_ claims: JSONValue) {
         guard case .object = claims else { return nil }
+
         switch claims["iss"] {
         case nil, .null: break
         case .string(let text): issuer = text
         default: return nil
         }
+
         switch claims["aud"] {
-        case nil, .null: break
-        case .string(let text): audience = [text]
+        case nil, .null:
+            break
+        case .string(let text):
+            audience = [text]
         case .array(let elements):
             for element in elements {
                 guard case .string(let text) = element else { return nil }
                 audience.append(text)
             }
-        default: return nil
+        default:
+            return nil
         }
-        guard let expiry = Self.seconds(claims["exp"]), let notBefore = Self.seconds(claims["nbf"]),
+
+        guard let expiry = Self.seconds(claims["exp"]),
+            let notBefore = Self.seconds(claims["nbf"]),
             let issuedAt = Self.seconds(claims["iat"])
-        else { return nil }
-        (self.expiry, self.notBefore, self.issuedAt) = (expiry, notBefore, issuedAt)
+        else {
+            return nil
+        }
+
+        self.expiry = expiry
+        self.notBefore = notBefore
+        self.issuedAt = issuedAt
     }
 
     private static func seconds(_ value: JSONValue?) -> Int64? {
         switch value {
-        case nil, .null: return 0
+        case nil, .null:
+            return 0
         case .number(let text):
             guard let number = Double(text), number.magnitude < 0x1p62 else { return nil }
             return Int64(number)
-        default: return nil
+        default:
+            return nil
         }
     }
 }

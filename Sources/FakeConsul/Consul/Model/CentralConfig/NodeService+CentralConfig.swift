@@ -8,12 +8,21 @@ extension NodeService {
 
     func merged(with config: ServiceConfig) throws(FormatError) -> NodeService {
         var service = self
-        if let defaults = config.proxyConfig { service.proxy.config = service.proxy.config.filled(from: defaults) }
+        if let defaults = config.proxyConfig {
+            service.proxy.config = service.proxy.config.filled(from: defaults)
+        }
+
         service.proxy.expose.fill(from: config.expose)
         service.proxy.accessLogs.fill(from: config.accessLogs)
         service.proxy.envoyExtensions = config.envoyExtensions
-        if service.proxy.meshGatewayMode.isEmpty { service.proxy.meshGatewayMode = config.meshGatewayMode }
-        if service.proxy.mode.isEmpty { service.proxy.mode = config.mode }
+
+        if service.proxy.meshGatewayMode.isEmpty {
+            service.proxy.meshGatewayMode = config.meshGatewayMode
+        }
+        if service.proxy.mode.isEmpty {
+            service.proxy.mode = config.mode
+        }
+
         service.proxy.transparentProxy.fill(from: config.transparentProxy)
         try service.proxy.fillUpstreams(from: config)
         return service
@@ -25,11 +34,20 @@ extension NodeService {
         var service = self
         for index in proxy.upstreams.indices {
             var settings = SortedMap(proxy.upstreams[index].config)
-            for (name, schema) in [("limits", "UpstreamLimits"), ("passive_health_check", "PassiveHealthCheck")] {
-                if let known = settings[name] { settings[name] = ConfigSchema[schema].completed(known, release) }
+            for (name, schema) in [
+                ("limits", "UpstreamLimits"),
+                ("passive_health_check", "PassiveHealthCheck"),
+            ] {
+                if let known = settings[name] {
+                    settings[name] = ConfigSchema[schema].completed(known, release)
+                }
             }
-            if !settings.isEmpty { service.proxy.upstreams[index].config = settings.document }
+
+            if !settings.isEmpty {
+                service.proxy.upstreams[index].config = settings.document
+            }
         }
+
         return service
     }
 }
@@ -39,8 +57,15 @@ extension ConfigSchema {
     fileprivate func completed(_ document: JSONValue, _ release: ConsulRelease) -> JSONValue {
         let fields = fields.filter { release.has(since: $0.since) }
         let given = SortedMap(document)
-        guard given.pairs.allSatisfy({ pair in fields.contains { $0.name == pair.key } }) else { return document }
-        return .canonicalObject(fields.map { ($0.name, given[$0.name] ?? ($0.type.isPointer ? .null : .number("0"))) })
+        guard given.pairs.allSatisfy({ pair in fields.contains { $0.name == pair.key } }) else {
+            return document
+        }
+
+        return .canonicalObject(
+            fields.map {
+                ($0.name, given[$0.name] ?? ($0.type.isPointer ? .null : .number("0")))
+            }
+        )
     }
 }
 
@@ -51,8 +76,11 @@ extension ConnectProxyConfig {
             do {
                 let parsed = try ConfigRecord(upstreamSettings: settings.document)
                 modes[name] = parsed.record("MeshGateway")?.text("Mode") ?? ""
-            } catch { throw FormatError("failed to parse upstream config map for \(name.text): \(error.message)") }
+            } catch {
+                throw FormatError("failed to parse upstream config map for \(name.text): \(error.message)")
+            }
         }
+
         var local: Set<ServiceConfig.UpstreamName> = []
         for index in upstreams.indices where upstreams[index].isOfService {
             let name = upstreams[index].upstreamName
@@ -60,24 +88,39 @@ extension ConnectProxyConfig {
             guard let found = config.upstreams.first(where: { $0.name == name }) else { continue }
             upstreams[index].fill(from: found.config, meshGatewayMode: modes[name] ?? "")
         }
+
         guard mode == "transparent" else { return }
+
         for (name, settings) in config.upstreams where !local.contains(name) {
             upstreams.append(
                 Upstream(
-                    destinationNamespace: "default", destinationPartition: "default", destinationPeer: name.peer,
-                    destinationName: name.name, config: settings.document,
-                    meshGateway: MeshGatewayConfig(mode: modes[name] ?? ""), centrallyConfigured: true))
+                    destinationNamespace: "default",
+                    destinationPartition: "default",
+                    destinationPeer: name.peer,
+                    destinationName: name.name,
+                    config: settings.document,
+                    meshGateway: MeshGatewayConfig(mode: modes[name] ?? ""),
+                    centrallyConfigured: true
+                )
+            )
         }
     }
 }
 
 extension Upstream {
     fileprivate mutating func fill(from settings: SortedMap<JSONValue>, meshGatewayMode mode: String) {
-        if meshGatewayMode.isEmpty { meshGatewayMode = mode }
+        if meshGatewayMode.isEmpty {
+            meshGatewayMode = mode
+        }
+
         let own = config?["protocol"]
         var members = SortedMap(config.filled(from: settings))
+
         // The protocol of a peer's service comes from the peer, not from local entries.
-        if !destinationPeer.isEmpty { members["protocol"] = own }
+        if !destinationPeer.isEmpty {
+            members["protocol"] = own
+        }
+
         members["mesh_gateway"] = nil
         config = members.document
     }
@@ -85,22 +128,35 @@ extension Upstream {
 
 extension ExposeConfig {
     mutating func fill(from other: ExposeConfig) {
-        if !checks { checks = other.checks }
-        if paths.isEmpty { paths = other.paths }
+        if !checks {
+            checks = other.checks
+        }
+        if paths.isEmpty {
+            paths = other.paths
+        }
     }
 }
 
 extension TransparentProxyConfig {
     mutating func fill(from other: TransparentProxyConfig) {
-        if outboundListenerPort == 0 { outboundListenerPort = other.outboundListenerPort }
-        if !dialedDirectly { dialedDirectly = other.dialedDirectly }
+        if outboundListenerPort == 0 {
+            outboundListenerPort = other.outboundListenerPort
+        }
+        if !dialedDirectly {
+            dialedDirectly = other.dialedDirectly
+        }
     }
 }
 
 extension AccessLogsConfig {
     mutating func fill(from other: AccessLogsConfig) {
-        if !enabled { enabled = other.enabled }
-        if !disableListenerLogs { disableListenerLogs = other.disableListenerLogs }
+        if !enabled {
+            enabled = other.enabled
+        }
+        if !disableListenerLogs {
+            disableListenerLogs = other.disableListenerLogs
+        }
+
         for field in [\Self.type, \Self.path, \Self.jsonFormat, \Self.textFormat] where self[keyPath: field].isEmpty {
             self[keyPath: field] = other[keyPath: field]
         }
@@ -109,7 +165,9 @@ extension AccessLogsConfig {
 
 extension SortedMap<JSONValue> {
     /// The members of an object; empty for other values.
-    init(_ document: JSONValue?) { self.init((document?.members ?? []).map { (key: $0.name, value: $0.value) }) }
+    init(_ document: JSONValue?) {
+        self.init((document?.members ?? []).map { (key: $0.name, value: $0.value) })
+    }
 
     var document: JSONValue { .object(pairs.map { (name: $0.key, value: $0.value) }) }
 }
@@ -137,8 +195,12 @@ extension Optional<JSONValue> {
                 map[key] = value
                 continue
             }
-            if case .object = own, case .object = value { map[key] = Optional(own).filled(from: SortedMap(value)) }
+
+            if case .object = own, case .object = value {
+                map[key] = Optional(own).filled(from: SortedMap(value))
+            }
         }
+
         return map.document
     }
 }

@@ -27,7 +27,10 @@ struct ServiceConfig: Equatable, Sendable {
             service = isSidecar ? proxy.destinationServiceName : instance.name
             mode = proxy.mode
             meshGatewayMode = proxy.meshGatewayMode
-            if isSidecar { upstreams = proxy.upstreams.filter(\.isOfService).map(\.upstreamName) }
+
+            if isSidecar {
+                upstreams = proxy.upstreams.filter(\.isOfService).map(\.upstreamName)
+            }
         }
     }
 
@@ -58,13 +61,22 @@ extension Upstream {
 /// Computes a service's configuration from its entries (`consul agent/configentry ComputeResolvedServiceConfig`).
 extension ServiceConfig {
     /// - Parameter defaults: the `service-defaults` of the service and of its upstreams, by name.
-    init(_ question: Question, proxyDefaults: ConfigEntry?, defaults: [String: ConfigEntry]) throws(FormatError) {
+    init(
+        _ question: Question,
+        proxyDefaults: ConfigEntry?,
+        defaults: [String: ConfigEntry]
+    ) throws(FormatError) {
         var resolution = Resolution(question: question, defaults: defaults)
-        if let proxyDefaults { try resolution.apply(proxyDefaults: proxyDefaults.body) }
-        if let own = resolution.own { resolution.apply(serviceDefaults: own) }
+        if let proxyDefaults {
+            try resolution.apply(proxyDefaults: proxyDefaults.body)
+        }
+        if let own = resolution.own {
+            resolution.apply(serviceDefaults: own)
+        }
         if !question.upstreams.isEmpty || question.mode == "transparent" || resolution.config.mode == "transparent" {
             resolution.resolveUpstreams()
         }
+
         self = resolution.config
     }
 
@@ -79,7 +91,10 @@ extension ServiceConfig {
 
         mutating func apply(proxyDefaults body: ConfigRecord) throws(FormatError) {
             let settings = body.opaque("Config") ?? .null
-            if case .object = settings { config.proxyConfig = SortedMap(settings) }
+            if case .object = settings {
+                config.proxyConfig = SortedMap(settings)
+            }
+
             config.mode = body.text("Mode")
             config.meshGatewayMode = body.record("MeshGateway")?.text("Mode") ?? ""
             config.transparentProxy = TransparentProxyConfig(configured: body.record("TransparentProxy"))
@@ -87,8 +102,14 @@ extension ServiceConfig {
             config.accessLogs = AccessLogsConfig(configured: body.record("AccessLogs"))
             config.envoyExtensions = body.records("EnvoyExtensions").map(EnvoyExtension.init)
             wildcard["mesh_gateway"] = config.proxyConfig?["mesh_gateway"]
-            if !config.meshGatewayMode.isEmpty { wildcard.setMeshGateway(config.meshGatewayMode) }
-            do { globalProtocol = try ConfigRecord(upstreamSettings: settings).text("Protocol").lowercased() } catch {
+
+            if !config.meshGatewayMode.isEmpty {
+                wildcard.setMeshGateway(config.meshGatewayMode)
+            }
+
+            do {
+                globalProtocol = try ConfigRecord(upstreamSettings: settings).text("Protocol").lowercased()
+            } catch {
                 throw FormatError("failed to parse upstream config map for proxy-defaults: \(error.message)")
             }
         }
@@ -100,11 +121,16 @@ extension ServiceConfig {
             config.transparentProxy = TransparentProxyConfig(configured: body.record("TransparentProxy"))
             config.transparentProxy.fill(from: general.transparentProxy)
             let gateway = body.record("MeshGateway")?.text("Mode") ?? ""
+
             if !gateway.isEmpty {
                 config.meshGatewayMode = gateway
                 wildcard.setMeshGateway(gateway)
             }
-            if body.has("Mode") { config.mode = body.text("Mode") }
+
+            if body.has("Mode") {
+                config.mode = body.text("Mode")
+            }
+
             applySettings(body)
             config.envoyExtensions += body.records("EnvoyExtensions").map(EnvoyExtension.init)
         }
@@ -112,17 +138,26 @@ extension ServiceConfig {
         private mutating func applySettings(_ body: ConfigRecord) {
             var settings = config.proxyConfig ?? SortedMap()
             for (field, name) in [
-                ("Protocol", "protocol"), ("BalanceInboundConnections", "balance_inbound_connections"),
-            ] where body.has(field) { settings[name] = .string(body.text(field)) }
+                ("Protocol", "protocol"),
+                ("BalanceInboundConnections", "balance_inbound_connections"),
+            ] where body.has(field) {
+                settings[name] = .string(body.text(field))
+            }
+
             for (field, name) in [
                 ("MaxInboundConnections", "max_inbound_connections"),
                 ("LocalConnectTimeoutMs", "local_connect_timeout_ms"),
                 ("LocalRequestTimeoutMs", "local_request_timeout_ms"),
-            ] where body.int(field) > 0 { settings[name] = .number(String(body.int(field))) }
+            ] where body.int(field) > 0 {
+                settings[name] = .number(String(body.int(field)))
+            }
+
             if let size = body.optionalInt("MaxRequestHeadersKB") {
                 settings["max_request_headers_kb"] = .number(String(size))
             }
-            if !settings.isEmpty { config.proxyConfig = settings }
+            if !settings.isEmpty {
+                config.proxyConfig = settings
+            }
         }
 
         // MARK: Upstreams
@@ -138,13 +173,22 @@ extension ServiceConfig {
                 general = defaults
                 wildcard.merge(upstream: defaults)
             }
-            if !question.meshGatewayMode.isEmpty { wildcard.setMeshGateway(question.meshGatewayMode) }
-            if !wildcard.isEmpty || general != nil { config.upstreams.append((.all, wildcard)) }
+
+            if !question.meshGatewayMode.isEmpty {
+                wildcard.setMeshGateway(question.meshGatewayMode)
+            }
+            if !wildcard.isEmpty || general != nil {
+                config.upstreams.append((.all, wildcard))
+            }
+
             let named = overrides.map { UpstreamName(peer: $0.text("Peer"), name: $0.text("Name")) }
             for name in Set(question.upstreams + named).sorted(by: Self.precedes) {
                 let override = named.lastIndex(of: name).map { overrides[$0] }
                 let settings = resolved(name, general: general, override: override)
-                if settings.isEmpty { continue }
+                if settings.isEmpty {
+                    continue
+                }
+
                 // A proxy that the agent has configured before can have an upstream with the name of the wildcard.
                 config.upstreams.removeAll { $0.name == name }
                 config.upstreams.append((name, settings))
@@ -156,19 +200,36 @@ extension ServiceConfig {
         }
 
         /// Returns the settings of an upstream. More specific entries override general ones.
-        private func resolved(_ name: UpstreamName, general: ConfigRecord?, override: ConfigRecord?) -> SortedMap<
-            JSONValue
-        > {
+        private func resolved(
+            _ name: UpstreamName,
+            general: ConfigRecord?,
+            override: ConfigRecord?
+        ) -> SortedMap<JSONValue> {
             var settings = SortedMap<JSONValue>()
-            if !globalProtocol.isEmpty { settings["protocol"] = .string(globalProtocol) }
-            for (key, value) in wildcard.pairs { settings[key] = value }
+            if !globalProtocol.isEmpty {
+                settings["protocol"] = .string(globalProtocol)
+            }
+
+            for (key, value) in wildcard.pairs {
+                settings[key] = value
+            }
+
             if let upstream = defaults[name.name]?.body, upstream.has("Protocol") {
                 settings["protocol"] = .string(upstream.text("Protocol"))
             }
-            if !config.meshGatewayMode.isEmpty { settings.setMeshGateway(config.meshGatewayMode) }
-            if let general { settings.merge(upstream: general) }
-            if !question.meshGatewayMode.isEmpty { settings.setMeshGateway(question.meshGatewayMode) }
-            if let override { settings.merge(upstream: override) }
+            if !config.meshGatewayMode.isEmpty {
+                settings.setMeshGateway(config.meshGatewayMode)
+            }
+            if let general {
+                settings.merge(upstream: general)
+            }
+            if !question.meshGatewayMode.isEmpty {
+                settings.setMeshGateway(question.meshGatewayMode)
+            }
+            if let override {
+                settings.merge(upstream: override)
+            }
+
             return settings
         }
     }
@@ -182,15 +243,25 @@ extension SortedMap<JSONValue> {
     /// `UpstreamConfig.MergeInto`.
     fileprivate mutating func merge(upstream: ConfigRecord) {
         for (field, name) in [
-            ("EnvoyListenerJSON", "envoy_listener_json"), ("EnvoyClusterJSON", "envoy_cluster_json"),
-            ("Protocol", "protocol"), ("BalanceOutboundConnections", "balance_outbound_connections"),
-        ] where upstream.has(field) { self[name] = .string(upstream.text(field)) }
+            ("EnvoyListenerJSON", "envoy_listener_json"),
+            ("EnvoyClusterJSON", "envoy_cluster_json"),
+            ("Protocol", "protocol"),
+            ("BalanceOutboundConnections", "balance_outbound_connections"),
+        ] where upstream.has(field) {
+            self[name] = .string(upstream.text(field))
+        }
+
         if upstream.has("ConnectTimeoutMs") {
             self["connect_timeout_ms"] = .number(String(upstream.int("ConnectTimeoutMs")))
         }
-        if let mode = upstream.record("MeshGateway")?.text("Mode"), !mode.isEmpty { setMeshGateway(mode) }
+        if let mode = upstream.record("MeshGateway")?.text("Mode"), !mode.isEmpty {
+            setMeshGateway(mode)
+        }
+
         for (field, name) in [("Limits", "limits"), ("PassiveHealthCheck", "passive_health_check")] {
-            if let record = upstream.record(field) { self[name] = record.document }
+            if let record = upstream.record(field) {
+                self[name] = record.document
+            }
         }
     }
 }
@@ -199,7 +270,10 @@ extension ConfigRecord {
     /// Reads the upstream settings in the opaque configuration of a proxy or an upstream
     /// (`ParseUpstreamConfigNoDefaults`).
     init(upstreamSettings settings: JSONValue) throws(FormatError) {
-        self = try LooseObjectReader.read(settings, LooseObjectReader.fields(of: ConfigSchema["UpstreamConfig"])).value
+        self = try LooseObjectReader.read(
+            settings,
+            LooseObjectReader.fields(of: ConfigSchema["UpstreamConfig"])
+        ).value
     }
 
     var document: JSONValue {

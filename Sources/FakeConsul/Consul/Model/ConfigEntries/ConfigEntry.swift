@@ -11,7 +11,9 @@ struct ConfigEntry: JSONWritable, Sendable {
     init(_ kind: ConfigKind, name: String) {
         self.kind = kind
         body = kind.schema.zero
-        if kind.schema.position(of: "Name") != nil { body.set("Name", name) }
+        if kind.schema.position(of: "Name") != nil {
+            body.set("Name", name)
+        }
     }
 
     init(_ kind: ConfigKind, body: ConfigRecord) {
@@ -37,7 +39,10 @@ struct ConfigEntry: JSONWritable, Sendable {
     func write(to json: inout JSONWriter) {
         json.object { json in
             // The structs of some kinds have no field `Kind`.
-            if body.schema.position(of: "Kind") == nil { json.member("Kind", kind.rawValue) }
+            if body.schema.position(of: "Kind") == nil {
+                json.member("Kind", kind.rawValue)
+            }
+
             body.writeMembers(to: &json)
             json.member("Hash", unlessZero: hash)
             json.member("CreateIndex", indexes.create)
@@ -47,9 +52,11 @@ struct ConfigEntry: JSONWritable, Sendable {
 
     /// Decodes an entry from the API or a configuration file, as Consul does (`DecodeConfigEntry`). Names may have any
     /// case or be in snake case, and values are converted if possible. Unknown names are errors.
-    static func decode(_ document: JSONValue, _ release: ConsulRelease = .standard, readsIntegers: Bool = false)
-        throws(FormatError) -> ConfigEntry
-    {
+    static func decode(
+        _ document: JSONValue,
+        _ release: ConsulRelease = .standard,
+        readsIntegers: Bool = false
+    ) throws(FormatError) -> ConfigEntry {
         let options = LooseObjectReader.Options(readsIntegers: readsIntegers, release: release)
         let kind = try ConfigKind.named(try kindName(of: document, options), release)
         let read = try LooseObjectReader.read(document, options: options) { reader in
@@ -58,28 +65,42 @@ struct ConfigEntry: JSONWritable, Sendable {
             reader.ignore("RaftIndex")
             return LooseObjectReader.fields(of: kind.schema)(&reader)
         }
+
         try refuse(unused: read.unused, release)
         return ConfigEntry(kind, body: read.value)
     }
 
     /// Decodes, normalizes and validates an entry of `config_entries.bootstrap` in a configuration file.
-    static func bootstrap(_ document: JSONValue, _ release: ConsulRelease) throws(FormatError) -> ConfigEntry {
+    static func bootstrap(
+        _ document: JSONValue,
+        _ release: ConsulRelease
+    ) throws(FormatError) -> ConfigEntry {
         var entry = try decode(document, release, readsIntegers: true)
         try entry.normalize(release)
         try entry.validate(release)
         return entry
     }
 
-    static func kindName(of document: JSONValue, _ options: LooseObjectReader.Options) throws(FormatError) -> String {
+    static func kindName(
+        of document: JSONValue,
+        _ options: LooseObjectReader.Options
+    ) throws(FormatError) -> String {
         switch document {
-        case .object, .null: break
+        case .object, .null:
+            break
         default:
             let kind = GoValueText(readsIntegers: options.readsIntegers).kind(document)
             throw FormatError("'' expected a map, got '\(kind)'")
         }
+
         let named = document.members.last { $0.name == "Kind" } ?? document.members.last { $0.name == "kind" }
-        guard let named else { throw FormatError("Payload does not contain a kind/Kind key at the top level") }
-        guard case .string(let name) = named.value else { throw FormatError("Kind value in payload is not a string") }
+        guard let named else {
+            throw FormatError("Payload does not contain a kind/Kind key at the top level")
+        }
+        guard case .string(let name) = named.value else {
+            throw FormatError("Kind value in payload is not a string")
+        }
+
         return name
     }
 
@@ -93,7 +114,8 @@ struct ConfigEntry: JSONWritable, Sendable {
                 let feature = isNamespace ? "namespaces are" : isJWT ? "api-gateway jwt validation is" : ""
                 return "invalid config key \(GoQuote.quote(key))"
                     + (feature.isEmpty ? "" : ", \(feature) a consul enterprise feature")
-            })
+            }
+        )
     }
 
     /// The names of all services that the entry refers to, sorted and without duplicates (`ListRelatedServices`). Empty
@@ -103,20 +125,34 @@ struct ConfigEntry: JSONWritable, Sendable {
         case .serviceRouter:
             ([name] + body.records("Routes").compactMap { $0.record("Destination").map(target) })
                 .sortedWithoutDuplicates
-        case .serviceSplitter: body.records("Splits").map(target).filter { !isOwn($0) }.sortedWithoutDuplicates
-        case .serviceResolver: resolverTargets.filter { !isOwn($0) }.sortedWithoutDuplicates
+        case .serviceSplitter:
+            body.records("Splits").map(target).filter { !isOwn($0) }.sortedWithoutDuplicates
+        case .serviceResolver:
+            resolverTargets.filter { !isOwn($0) }.sortedWithoutDuplicates
         case .ingressGateway:
-            body.records("Listeners").flatMap { $0.records("Services") }.map { $0.text("Name") }.filter { $0 != "*" }
-                .sortedWithoutDuplicates
-        case .boundAPIGateway: if case .map(let services) = body["Services"] { services.keys } else { [] }
-        default: []
+            body.records("Listeners")
+                .flatMap { $0.records("Services") }
+                .map { $0.text("Name") }
+                .filter { $0 != "*" }.sortedWithoutDuplicates
+        case .boundAPIGateway:
+            if case .map(let services) = body["Services"] {
+                services.keys
+            } else {
+                []
+            }
+        default:
+            []
         }
     }
 
-    private func isOwn(_ service: String) -> Bool { service.utf8.elementsEqual(name.utf8) }
+    private func isOwn(_ service: String) -> Bool {
+        service.utf8.elementsEqual(name.utf8)
+    }
 
     /// Returns the service that a part of the entry names, or else the entry's own.
-    private func target(_ record: ConfigRecord) -> String { record.has("Service") ? record.text("Service") : name }
+    private func target(_ record: ConfigRecord) -> String {
+        record.has("Service") ? record.text("Service") : name
+    }
 
     private var resolverTargets: [String] {
         let redirects = [body.record("Redirect")].compactMap { $0 }.map(target)

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: MIT
 
 extension ConfigRecord: JSONWritable {
-    func write(to json: inout JSONWriter) { json.object { writeMembers(to: &$0) } }
+    func write(to json: inout JSONWriter) {
+        json.object { writeMembers(to: &$0) }
+    }
 
     /// Writes the fields as members of an open object.
     func writeMembers(to json: inout JSONWriter) {
@@ -9,7 +11,10 @@ extension ConfigRecord: JSONWritable {
             let field = schema.fields[position]
             let value = values[position]
             let isEmpty = field.type.isPointer ? value.isNull : value.isEmpty
-            if field.rule != .always && isEmpty || !json.release.has(since: field.since) { continue }
+            if field.rule != .always && isEmpty || !json.release.has(since: field.since) {
+                continue
+            }
+
             json.key(field.name)
             if field.rule == .firstAsText, case .int(let nanoseconds) = value {
                 json.string(GoDuration.format(.nanoseconds(nanoseconds)))
@@ -23,18 +28,32 @@ extension ConfigRecord: JSONWritable {
 extension ConfigValue {
     func write(to json: inout JSONWriter, _ type: ConfigType) {
         switch self {
-        case .null: json.null()
-        case .bool(let flag): json.bool(flag)
+        case .null:
+            json.null()
+        case .bool(let flag):
+            json.bool(flag)
         case .int(let number):
-            if case .time = type { json.string(Timestamp.rfc3339(nanoseconds: number)) } else { json.int(number) }
-        case .uint(let number): json.int(number)
+            if case .time = type {
+                json.string(Timestamp.rfc3339(nanoseconds: number))
+            } else {
+                json.int(number)
+            }
+        case .uint(let number):
+            json.int(number)
         // Uses the shortest digits of the Float. As a Double, the same value would have more.
-        case .float(let number): json.double(Double(number.description) ?? 0)
-        case .text(let text): json.string(text)
-        case .bytes(let bytes): json.base64(bytes)
+        case .float(let number):
+            json.double(Double(number.description) ?? 0)
+        case .text(let text):
+            json.string(text)
+        case .bytes(let bytes):
+            json.base64(bytes)
         case .list(let elements):
             guard case .list(let element) = type else { return json.null() }
-            json.array { json in for value in elements { value.write(to: &json, element.pointed) } }
+            json.array { json in
+                for value in elements {
+                    value.write(to: &json, element.pointed)
+                }
+            }
         case .map(let map):
             json.object { json in
                 for (key, value) in map.pairs {
@@ -42,8 +61,10 @@ extension ConfigValue {
                     value.write(to: &json, type.element)
                 }
             }
-        case .record(let record): record.write(to: &json)
-        case .opaque(let value): json.value(value)
+        case .record(let record):
+            record.write(to: &json)
+        case .opaque(let value):
+            json.value(value)
         }
     }
 }
@@ -52,26 +73,43 @@ extension ConfigRecord {
     /// The hash of the Go struct in a release, as hashstructure computes it.
     func structureHash(_ release: ConsulRelease) -> StructureHash {
         let hashed = zip(schema.fields, values).filter { release.has(since: $0.0.since) }
-        return .structure(schema.name, hashed.map { ($0.name, $1.structureHash($0.type.pointed, release)) })
+        return .structure(
+            schema.name,
+            hashed.map { ($0.name, $1.structureHash($0.type.pointed, release)) }
+        )
     }
 }
 
 extension ConfigValue {
     func structureHash(_ type: ConfigType, _ release: ConsulRelease) -> StructureHash {
         switch self {
-        case .null: type.nullHash
-        case .bool(let flag): .bool(flag)
+        case .null:
+            type.nullHash
+        case .bool(let flag):
+            .bool(flag)
         // A time is a struct without exported fields.
-        case .int(let number): type.isTime ? .structure("Time", []) : .int(number)
-        case .uint(let number): type.isNarrow ? .narrow(number, bytes: 4) : .uint(number)
-        case .float(let number): .narrow(UInt64(number.bitPattern), bytes: 4)
-        case .text(let text): .string(text)
-        case .bytes(let bytes): .list(bytes.map { .narrow(UInt64($0), bytes: 1) })
-        case .list(let elements): .list(elements.map { $0.structureHash(type.element, release) })
+        case .int(let number):
+            type.isTime ? .structure("Time", []) : .int(number)
+        case .uint(let number):
+            type.isNarrow ? .narrow(number, bytes: 4) : .uint(number)
+        case .float(let number):
+            .narrow(UInt64(number.bitPattern), bytes: 4)
+        case .text(let text):
+            .string(text)
+        case .bytes(let bytes):
+            .list(bytes.map { .narrow(UInt64($0), bytes: 1) })
+        case .list(let elements):
+            .list(elements.map { $0.structureHash(type.element, release) })
         case .map(let map):
-            .map(map.pairs.map { (key: type.keyHash($0.key), value: $0.value.structureHash(type.element, release)) })
-        case .record(let record): record.structureHash(release)
-        case .opaque(let value): value.structureHash(release)
+            .map(
+                map.pairs.map {
+                    (key: type.keyHash($0.key), value: $0.value.structureHash(type.element, release))
+                }
+            )
+        case .record(let record):
+            record.structureHash(release)
+        case .opaque(let value):
+            value.structureHash(release)
         }
     }
 }
@@ -84,8 +122,21 @@ extension ConfigType {
         }
     }
 
-    fileprivate var isTime: Bool { if case .time = self { true } else { false } }
-    fileprivate var isNarrow: Bool { if case .uint(bytes: 4) = self { true } else { false } }
+    fileprivate var isTime: Bool {
+        if case .time = self {
+            true
+        } else {
+            false
+        }
+    }
+
+    fileprivate var isNarrow: Bool {
+        if case .uint(bytes: 4) = self {
+            true
+        } else {
+            false
+        }
+    }
 
     /// The hash of a missing value. A list or map counts as empty, a pointer as the number 0.
     fileprivate var nullHash: StructureHash {
@@ -99,7 +150,9 @@ extension ConfigType {
     fileprivate func keyHash(_ key: String) -> StructureHash {
         guard case .mapByService = self else { return .string(key) }
         return .structure(
-            "ServiceName", [("Name", .string(key)), ("EnterpriseMeta", .structure("EnterpriseMeta", []))])
+            "ServiceName",
+            [("Name", .string(key)), ("EnterpriseMeta", .structure("EnterpriseMeta", []))]
+        )
     }
 }
 
@@ -107,12 +160,18 @@ extension JSONValue {
     /// The hash of an `interface{}` with this JSON, as hashstructure computes it.
     func structureHash(_ release: ConsulRelease) -> StructureHash {
         switch self {
-        case .null: .none
-        case .bool(let flag): .bool(flag)
-        case .number(let text): .double(Double(text) ?? .infinity)
-        case .string(let text): .string(text)
-        case .array(let elements): .list(elements.map { $0.structureHash(release) })
-        case .object(let members): .map(members.map { (key: .string($0.name), value: $0.value.structureHash(release)) })
+        case .null:
+            .none
+        case .bool(let flag):
+            .bool(flag)
+        case .number(let text):
+            .double(Double(text) ?? .infinity)
+        case .string(let text):
+            .string(text)
+        case .array(let elements):
+            .list(elements.map { $0.structureHash(release) })
+        case .object(let members):
+            .map(members.map { (key: .string($0.name), value: $0.value.structureHash(release)) })
         }
     }
 }
@@ -124,7 +183,11 @@ struct ConfigEntryRow: Filterable {
 
     init(entry: ConfigEntry) {
         record = entry.body
-        bookkeeping = ["Hash": entry.hash, "CreateIndex": entry.indexes.create, "ModifyIndex": entry.indexes.modify]
+        bookkeeping = [
+            "Hash": entry.hash,
+            "CreateIndex": entry.indexes.create,
+            "ModifyIndex": entry.indexes.modify,
+        ]
     }
 
     fileprivate init(record: ConfigRecord) {
@@ -135,7 +198,8 @@ struct ConfigEntryRow: Filterable {
     static var filterSchema: FilterSchema {
         FilterSchema(
             ConfigKind.serviceDefaults.schema.filterFields
-                + ["Hash", "CreateIndex", "ModifyIndex"].map { (name: $0, kind: FilterKind.uint) })
+                + ["Hash", "CreateIndex", "ModifyIndex"].map { (name: $0, kind: FilterKind.uint) }
+        )
     }
 
     func filterValue(_ field: String) -> FilterValue? {
@@ -162,9 +226,9 @@ extension ConfigValue {
 
 extension ConfigSchema {
     fileprivate var filterFields: [(name: String, kind: FilterKind)] {
-        fields.filter { $0.name != "EnterpriseMeta" && $0.name != "Arguments" }.compactMap { field in
-            field.type.filterKind.map { (name: field.name, kind: $0) }
-        }
+        fields
+            .filter { $0.name != "EnterpriseMeta" && $0.name != "Arguments" }
+            .compactMap { field in field.type.filterKind.map { (name: field.name, kind: $0) } }
     }
 }
 

@@ -16,7 +16,13 @@ enum ConfigValue: Sendable, Equatable {
     /// Any JSON value, which Consul stores unchanged.
     case opaque(JSONValue)
 
-    var isNull: Bool { if case .null = self { true } else { false } }
+    var isNull: Bool {
+        if case .null = self {
+            true
+        } else {
+            false
+        }
+    }
 
     /// True if Go's `omitempty` leaves the value out. It never leaves out structs.
     var isEmpty: Bool {
@@ -38,7 +44,14 @@ enum ConfigValue: Sendable, Equatable {
 
     var records: [ConfigRecord] {
         guard case .list(let elements) = self else { return [] }
-        return elements.compactMap { if case .record(let record) = $0 { record } else { nil } }
+
+        return elements.compactMap {
+            if case .record(let record) = $0 {
+                record
+            } else {
+                nil
+            }
+        }
     }
 
     static func == (a: ConfigValue, b: ConfigValue) -> Bool {
@@ -65,7 +78,10 @@ struct ConfigRecord: Equatable, Sendable {
     private(set) var values: [ConfigValue]
 
     init(schema: ConfigSchema, values: [ConfigValue]) {
-        precondition(values.count == schema.fields.count, "\(schema.name) has \(schema.fields.count) fields")
+        precondition(
+            values.count == schema.fields.count,
+            "\(schema.name) has \(schema.fields.count) fields"
+        )
         self.schema = schema
         self.values = values
     }
@@ -73,7 +89,9 @@ struct ConfigRecord: Equatable, Sendable {
     /// Makes a struct with these fields. All others are zero.
     init(_ name: String, _ fields: [(name: String, value: ConfigValue)]) {
         self = ConfigSchema[name].zero
-        for (name, value) in fields { self[name] = value }
+        for (name, value) in fields {
+            self[name] = value
+        }
     }
 
     /// The field with this name; null if the struct has none.
@@ -89,16 +107,43 @@ struct ConfigRecord: Equatable, Sendable {
 
     var isZero: Bool { self == schema.zero }
 
-    static func == (a: ConfigRecord, b: ConfigRecord) -> Bool { a.schema === b.schema && a.values == b.values }
+    static func == (a: ConfigRecord, b: ConfigRecord) -> Bool {
+        a.schema === b.schema && a.values == b.values
+    }
 
     // MARK: Reading fields
 
-    func text(_ name: String) -> String { if case .text(let text) = self[name] { text } else { "" } }
-    func has(_ name: String) -> Bool { !self[name].isEmpty }
-    func flag(_ name: String) -> Bool { if case .bool(let flag) = self[name] { flag } else { false } }
-    func float(_ name: String) -> Float { if case .float(let number) = self[name] { number } else { 0 } }
+    func text(_ name: String) -> String {
+        if case .text(let text) = self[name] {
+            text
+        } else {
+            ""
+        }
+    }
 
-    func int(_ name: String) -> Int64 { optionalInt(name) ?? 0 }
+    func has(_ name: String) -> Bool {
+        !self[name].isEmpty
+    }
+
+    func flag(_ name: String) -> Bool {
+        if case .bool(let flag) = self[name] {
+            flag
+        } else {
+            false
+        }
+    }
+
+    func float(_ name: String) -> Float {
+        if case .float(let number) = self[name] {
+            number
+        } else {
+            0
+        }
+    }
+
+    func int(_ name: String) -> Int64 {
+        optionalInt(name) ?? 0
+    }
 
     func optionalInt(_ name: String) -> Int64? {
         switch self[name] {
@@ -108,49 +153,88 @@ struct ConfigRecord: Equatable, Sendable {
         }
     }
 
-    func duration(_ name: String) -> Duration { .nanoseconds(int(name)) }
+    func duration(_ name: String) -> Duration {
+        .nanoseconds(int(name))
+    }
 
     /// Returns a nested struct, or nil for a nil pointer.
-    func record(_ name: String) -> ConfigRecord? { if case .record(let record) = self[name] { record } else { nil } }
+    func record(_ name: String) -> ConfigRecord? {
+        if case .record(let record) = self[name] {
+            record
+        } else {
+            nil
+        }
+    }
 
-    func records(_ name: String) -> [ConfigRecord] { self[name].records }
+    func records(_ name: String) -> [ConfigRecord] {
+        self[name].records
+    }
 
-    func list(_ name: String) -> [ConfigValue] { if case .list(let list) = self[name] { list } else { [] } }
+    func list(_ name: String) -> [ConfigValue] {
+        if case .list(let list) = self[name] {
+            list
+        } else {
+            []
+        }
+    }
 
     func texts(_ name: String) -> [String] {
-        list(name).compactMap { if case .text(let text) = $0 { text } else { nil } }
+        list(name).compactMap {
+            if case .text(let text) = $0 {
+                text
+            } else {
+                nil
+            }
+        }
     }
 
     func recordMap(_ name: String) -> [(key: String, value: ConfigRecord)] {
         guard case .map(let map) = self[name] else { return [] }
+
         return map.pairs.compactMap { pair in
-            if case .record(let record) = pair.value { (key: pair.key, value: record) } else { nil }
+            if case .record(let record) = pair.value {
+                (key: pair.key, value: record)
+            } else {
+                nil
+            }
         }
     }
 
     func textMap(_ name: String) -> StringMap? {
         guard case .map(let map) = self[name] else { return nil }
+
         return StringMap(
             map.pairs.map { pair in
                 guard case .text(let text) = pair.value else { return (key: pair.key, value: "") }
                 return (key: pair.key, value: text)
-            })
+            }
+        )
     }
 
-    func opaque(_ name: String) -> JSONValue? { if case .opaque(let value) = self[name] { value } else { nil } }
+    func opaque(_ name: String) -> JSONValue? {
+        if case .opaque(let value) = self[name] {
+            value
+        } else {
+            nil
+        }
+    }
 
     // MARK: Changing fields
 
-    mutating func set(_ name: String, _ text: String) { self[name] = .text(text) }
+    mutating func set(_ name: String, _ text: String) {
+        self[name] = .text(text)
+    }
 
     mutating func change(_ name: String, _ change: (inout ConfigRecord) -> Void) {
         guard case .list(let elements) = self[name] else { return }
+
         self[name] = .list(
             elements.map { element in
                 guard case .record(var record) = element else { return element }
                 change(&record)
                 return .record(record)
-            })
+            }
+        )
     }
 
     mutating func changeRecord(_ name: String, _ change: (inout ConfigRecord) -> Void) {

@@ -3,7 +3,9 @@
 extension ConfigSchema {
     /// The schema of a struct, by its name in Go or by the kind of its entries.
     static subscript(name: String) -> ConfigSchema {
-        guard let schema = all[name] else { preconditionFailure("no struct \(name) in configuration entries") }
+        guard let schema = all[name] else {
+            preconditionFailure("no struct \(name) in configuration entries")
+        }
         return schema
     }
 
@@ -14,11 +16,15 @@ extension ConfigSchema {
     /// that JSON has as a text, before all other fields. `_` adds the name in snake case, and `/` another name. After
     /// the type, `@` names the change that brought the field. The last structs are the arguments of Envoy's extensions.
     private static let definitions = String(
-        decoding: BuiltInFile.named("config-entries.txt")?.content ?? [], as: UTF8.self)
+        decoding: BuiltInFile.named("config-entries.txt")?.content ?? [],
+        as: UTF8.self
+    )
 
     private static let all: [String: ConfigSchema] = {
         var reader = ConfigSchemaReader(definitions)
-        for name in reader.fields.keys { _ = reader.schema(name) }
+        for name in reader.fields.keys {
+            _ = reader.schema(name)
+        }
         return reader.schemas
     }()
 }
@@ -31,7 +37,8 @@ private struct ConfigSchemaReader {
 
     /// Fields that many structs have.
     private static let groups: [Substring: Substring] = [
-        "entry": "Kind string, Name string", "meta": "Meta? map[string]string, enterprise",
+        "entry": "Kind string, Name string",
+        "meta": "Meta? map[string]string, enterprise",
         // It has no fields in the free edition, but is part of hashes.
         "enterprise": "EnterpriseMeta- EnterpriseMeta",
     ]
@@ -40,15 +47,22 @@ private struct ConfigSchemaReader {
         for definition in definitions.split(separator: ";") {
             let parts = definition.split(separator: ":")
             let names = parts[0].split(whereSeparator: \.isWhitespace).map(String.init)
-            for name in names { (goNames[name], fields[name]) = (names[0], parts.count > 1 ? parts[1] : "") }
+            for name in names {
+                goNames[name] = names[0]
+                fields[name] = parts.count > 1 ? parts[1] : ""
+            }
         }
     }
 
     mutating func schema(_ name: String) -> ConfigSchema {
-        if let known = schemas[name] { return known }
+        if let known = schemas[name] {
+            return known
+        }
+
         let goName = goNames[name] ?? name
         let schema = schemas[goName] ?? ConfigSchema(goName, list(fields[goName] ?? ""))
-        (schemas[goName], schemas[name]) = (schema, schema)
+        schemas[goName] = schema
+        schemas[name] = schema
         return schema
     }
 
@@ -66,27 +80,46 @@ private struct ConfigSchemaReader {
             marks.contains("?")
             ? .omitEmpty : marks.contains("!") ? .firstAsText : marks.contains("-") ? .hidden : .always
         var aliases = marks.contains("_") ? [name.snakeCase] : []
-        if let slash = marks.firstIndex(of: "/") { aliases = [String(marks[slash...].dropFirst())] }
+
+        if let slash = marks.firstIndex(of: "/") {
+            aliases = [String(marks[slash...].dropFirst())]
+        }
+
         let since = words.dropFirst(2).first.flatMap(Change.init(marked:))
         return ConfigField(name: name, type: type(words[1]), rule: rule, aliases: aliases, since: since)
     }
 
     private mutating func type(_ text: Substring) -> ConfigType {
         let wrappers: [(String, (ConfigType) -> ConfigType)] = [
-            ("*", ConfigType.pointer), ("[]", ConfigType.list), ("map[string]", ConfigType.map),
+            ("*", ConfigType.pointer),
+            ("[]", ConfigType.list),
+            ("map[string]", ConfigType.map),
             ("map[ServiceName]", ConfigType.mapByService),
         ]
-        for (mark, wrap) in wrappers where text.hasPrefix(mark) { return wrap(type(text.dropFirst(mark.count))) }
+
+        for (mark, wrap) in wrappers where text.hasPrefix(mark) {
+            return wrap(type(text.dropFirst(mark.count)))
+        }
+
         switch text {
-        case "bool": return .bool
-        case "int", "int64": return .int(String(text))
-        case "uint32": return .uint(bytes: 4)
-        case "uint64": return .uint(bytes: 8)
-        case "float32": return .float
-        case "duration": return .duration
-        case "time": return .time
-        case "bytes": return .bytes
-        case "object": return .opaque
+        case "bool":
+            return .bool
+        case "int", "int64":
+            return .int(String(text))
+        case "uint32":
+            return .uint(bytes: 4)
+        case "uint64":
+            return .uint(bytes: 8)
+        case "float32":
+            return .float
+        case "duration":
+            return .duration
+        case "time":
+            return .time
+        case "bytes":
+            return .bytes
+        case "object":
+            return .opaque
         default:
             return text == "string" || text.contains(".") ? .string(String(text)) : .structure(schema(String(text)))
         }

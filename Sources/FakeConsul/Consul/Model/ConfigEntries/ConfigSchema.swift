@@ -16,13 +16,19 @@ final class ConfigSchema: Sendable {
         self.name = name
         self.fields = fields
         zeros = fields.map(\.type.zero)
-        positions = Dictionary(fields.enumerated().map { ($1.name, $0) }, uniquingKeysWith: { first, _ in first })
+        positions = Dictionary(
+            fields.enumerated().map { ($1.name, $0) },
+            uniquingKeysWith: { first, _ in first }
+        )
+
         // Consul's own marshalers write some durations as text, before all other fields.
         let first = fields.indices.filter { fields[$0].rule == .firstAsText }
         written = first + fields.indices.filter { ![.firstAsText, .hidden].contains(fields[$0].rule) }
     }
 
-    func position(of name: String) -> Int? { positions[name] }
+    func position(of name: String) -> Int? {
+        positions[name]
+    }
 
     var zero: ConfigRecord { ConfigRecord(schema: self, values: zeros) }
 }
@@ -82,9 +88,21 @@ indirect enum ConfigType: Sendable {
     }
 
     /// The type that a pointer points to, or the type itself.
-    var pointed: ConfigType { if case .pointer(let type) = self { type } else { self } }
+    var pointed: ConfigType {
+        if case .pointer(let type) = self {
+            type
+        } else {
+            self
+        }
+    }
 
-    var isPointer: Bool { if case .pointer = self { true } else { false } }
+    var isPointer: Bool {
+        if case .pointer = self {
+            true
+        } else {
+            false
+        }
+    }
 }
 
 /// Decodes structs of configuration entries from clients and configuration files. It accepts the same input as Consul's
@@ -96,13 +114,19 @@ extension LooseObjectReader {
             let release = reader.options.release
             return ConfigRecord(
                 schema: schema,
-                values: schema.fields.map { release.has(since: $0.since) ? reader.value(of: $0) : $0.type.zero })
+                values: schema.fields.map {
+                    release.has(since: $0.since) ? reader.value(of: $0) : $0.type.zero
+                }
+            )
         }
     }
 
     private mutating func value(of field: ConfigField) -> ConfigValue {
         // An embedded struct such as `EnterpriseMeta` has no key of its own.
-        if case .structure(let schema) = field.type, schema.fields.isEmpty { return field.type.zero }
+        if case .structure(let schema) = field.type, schema.fields.isEmpty {
+            return field.type.zero
+        }
+
         switch field.type.pointed {
         case .list(let type):
             guard let places = elements(field.name, field.aliases) else { return .null }
@@ -112,9 +136,12 @@ extension LooseObjectReader {
             return .map(SortedMap(entries.map { (key: $0.name, value: value(at: $0.place, type)) }))
         case .opaque:
             guard let entries = entries(field.name, field.aliases) else { return .null }
-            let members = entries.map { (name: $0.name, value: FreeForm.unwrappingSingletons($0.place.value)) }
+            let members = entries.map {
+                (name: $0.name, value: FreeForm.unwrappingSingletons($0.place.value))
+            }
             return .opaque(JSONValue.canonicalObject(members))
-        case .bytes: return bytes(field)
+        case .bytes:
+            return bytes(field)
         default:
             guard let place = single(field.name, field.aliases) else { return field.type.zero }
             return value(at: place, field.type)
@@ -124,6 +151,7 @@ extension LooseObjectReader {
     /// Reads a single value. A list of one element stands for the element, and null for the zero value.
     private mutating func value(at place: Place, _ type: ConfigType) -> ConfigValue {
         guard let place = Self.unwrapped(place), !place.value.isNull else { return type.pointed.zero }
+
         switch type.pointed {
         case .bool: return .bool(bool(place) ?? false)
         case .string(let name): return .text(string(place, name) ?? "")
@@ -140,12 +168,18 @@ extension LooseObjectReader {
     /// Reads a list or a map inside another one.
     private mutating func nested(_ place: Place, _ type: ConfigType) -> ConfigValue {
         guard case .list(let element) = type else { return .null }
-        if place.value.isNull { return .null }
+
+        if place.value.isNull {
+            return .null
+        }
+
         guard case .array(let elements) = place.value else { return .list([value(at: place, element)]) }
+
         return .list(
             elements.enumerated().map { index, item in
                 value(at: Place(value: item, path: "\(place.path)[\(index)]"), element)
-            })
+            }
+        )
     }
 
     private mutating func uint(_ place: Place, bytes: Int) -> UInt64 {
@@ -158,7 +192,10 @@ extension LooseObjectReader {
             refuseKind(place)
             return 0
         }
-        do { return try Timestamp.parseRFC3339(text) } catch {
+
+        do {
+            return try Timestamp.parseRFC3339(text)
+        } catch {
             refuse(place, error)
             return 0
         }
@@ -166,7 +203,9 @@ extension LooseObjectReader {
 
     /// Reads a `[]byte` from a string or a list of numbers.
     private mutating func bytes(_ field: ConfigField) -> ConfigValue {
-        if case .string(let text)? = take(field.name, field.aliases) { return .bytes(Array(text.utf8)) }
+        if case .string(let text)? = take(field.name, field.aliases) {
+            return .bytes(Array(text.utf8))
+        }
         guard let places = elements(field.name, field.aliases) else { return .null }
         return .bytes(places.map { UInt8(truncatingIfNeeded: unsigned($0, "uint8") ?? 0) })
     }

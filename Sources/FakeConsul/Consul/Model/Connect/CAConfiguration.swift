@@ -20,14 +20,18 @@ struct CAConfiguration: GoStruct, Equatable, Sendable {
     var testState: StringMap? {
         guard case .object(let members)? = self["test_state"] else { return nil }
         var state: StringMap = [:]
-        for case (let name, .string(let text)) in members { state[name] = text }
+        for case (let name, .string(let text)) in members {
+            state[name] = text
+        }
         return state
     }
 
     subscript(name: String) -> JSONValue? { config?[name] }
 
     static let shape = JSONStruct.aliased(
-        "structs.CAConfiguration", adding: ["ForceWithoutCrossSigningSnake bool=force_without_cross_signing"])
+        "structs.CAConfiguration",
+        adding: ["ForceWithoutCrossSigningSnake bool=force_without_cross_signing"]
+    )
 
     mutating func members(_ field: inout some FieldVisitor) {
         field("ClusterID", &clusterID, .onlyStored)
@@ -45,9 +49,15 @@ extension CAConfiguration {
     /// (`RuntimeConfig.ConnectCAConfiguration`).
     init(provider: String, settings: [(name: String, value: JSONValue)]) {
         var members: SortedMap<JSONValue> = [
-            "LeafCertTTL": .string("72h"), "IntermediateCertTTL": .string("8760h"), "RootCertTTL": .string("87600h"),
+            "LeafCertTTL": .string("72h"),
+            "IntermediateCertTTL": .string("8760h"),
+            "RootCertTTL": .string("87600h"),
         ]
-        for (name, value) in settings { members[name] = value.canonical }
+
+        for (name, value) in settings {
+            members[name] = value.canonical
+        }
+
         clusterID = settings.last { $0.name == "cluster_id" }?.value.text ?? ""
         self.provider = provider.isEmpty ? "consul" : provider
         config = members.document
@@ -73,8 +83,11 @@ struct CAProviderSettings: Sendable {
     /// Parses the settings like Consul, without validating them.
     init(_ config: JSONValue?, _ release: ConsulRelease = .standard) throws(CryptoError) {
         let options = LooseObjectReader.Options(release: release)
-        do throws(FormatError) { _ = try LooseObjectReader.read(config ?? .null, options: options) { read(&$0) } } catch
-        { throw CryptoError("error decoding config: \(error.message)") }
+        do throws(FormatError) {
+            _ = try LooseObjectReader.read(config ?? .null, options: options) { read(&$0) }
+        } catch {
+            throw CryptoError("error decoding config: \(error.message)")
+        }
     }
 
     private mutating func read(_ object: inout LooseObjectReader) {
@@ -82,9 +95,16 @@ struct CAProviderSettings: Sendable {
         rootCertTTL = object.duration("RootCertTTL") ?? rootCertTTL
         intermediateCertTTL = object.duration("IntermediateCertTTL") ?? intermediateCertTTL
         skipsValidation = object.bool("SkipValidate")
-        if object.has("CSRMaxPerSecond") { csrMaxPerSecond = object.double("CSRMaxPerSecond", type: "float32") }
+
+        if object.has("CSRMaxPerSecond") {
+            csrMaxPerSecond = object.double("CSRMaxPerSecond", type: "float32")
+        }
+
         csrMaxConcurrent = object.int("CSRMaxConcurrent")
-        if object.has("PrivateKeyType") { privateKeyType = object.string("PrivateKeyType") }
+        if object.has("PrivateKeyType") {
+            privateKeyType = object.string("PrivateKeyType")
+        }
+
         privateKeyBits = object.optionalInt("PrivateKeyBits") ?? privateKeyBits
         privateKey = object.string("PrivateKey")
         rootCert = object.string("RootCert")
@@ -92,9 +112,10 @@ struct CAProviderSettings: Sendable {
     }
 
     /// Parses and validates the settings of Consul's own provider (`ParseConsulCAConfig`).
-    static func forConsul(_ config: JSONValue?, _ release: ConsulRelease = .standard) throws(CryptoError)
-        -> CAProviderSettings
-    {
+    static func forConsul(
+        _ config: JSONValue?,
+        _ release: ConsulRelease = .standard
+    ) throws(CryptoError) -> CAProviderSettings {
         let settings = try CAProviderSettings(config, release)
         if settings.privateKey.isEmpty && !settings.rootCert.isEmpty {
             throw CryptoError("must provide a private key when providing a root cert")
@@ -104,11 +125,15 @@ struct CAProviderSettings: Sendable {
     }
 
     /// Parses and validates the settings of Vault or AWS. Throws the errors that need no connection to them.
-    @discardableResult static func forForeignProvider(
-        _ configuration: CAConfiguration, _ release: ConsulRelease = .standard
+    @discardableResult
+    static func forForeignProvider(
+        _ configuration: CAConfiguration,
+        _ release: ConsulRelease = .standard
     ) throws(CryptoError) -> CAProviderSettings {
         let settings = try CAProviderSettings(configuration.config, release)
-        if configuration.provider == "vault" { try refuseWithoutVault(configuration) }
+        if configuration.provider == "vault" {
+            try refuseWithoutVault(configuration)
+        }
         try settings.validate()
         return settings
     }
@@ -116,7 +141,9 @@ struct CAProviderSettings: Sendable {
     private static func refuseWithoutVault(_ configuration: CAConfiguration) throws(CryptoError) {
         let hasToken = !(configuration["Token"]?.text ?? "").isEmpty
         let hasMethod = configuration["AuthMethod"] != nil || configuration["auth_method"] != nil
-        if !hasToken && !hasMethod { throw CryptoError("must provide a Vault token or configure a Vault auth method") }
+        if !hasToken && !hasMethod {
+            throw CryptoError("must provide a Vault token or configure a Vault auth method")
+        }
         if hasToken && hasMethod {
             throw CryptoError("only one of Vault token or Vault auth method can be provided, but not both")
         }
@@ -129,7 +156,10 @@ struct CAProviderSettings: Sendable {
     }
 
     func validate() throws(CryptoError) {
-        if skipsValidation { return }
+        if skipsValidation {
+            return
+        }
+
         try validateLifetimes()
         switch privateKeyType {
         case "ec":
@@ -140,7 +170,8 @@ struct CAProviderSettings: Sendable {
             guard [2048, 4096].contains(privateKeyBits) else {
                 throw CryptoError("RSA key length must be 2048 or 4096 bits")
             }
-        default: throw CryptoError("private key type must be either 'ec' or 'rsa'")
+        default:
+            throw CryptoError("private key type must be either 'ec' or 'rsa'")
         }
     }
 
@@ -149,17 +180,25 @@ struct CAProviderSettings: Sendable {
             throw CryptoError(
                 "root cert TTL is set and is not greater than intermediate cert ttl. root cert ttl: "
                     + "\(GoDuration.format(rootCertTTL)), intermediate cert ttl: "
-                    + GoDuration.format(intermediateCertTTL))
+                    + GoDuration.format(intermediateCertTTL)
+            )
         }
-        if leafCertTTL < .seconds(3600) { throw CryptoError("leaf cert TTL must be greater or equal than 1h0m0s") }
-        if leafCertTTL > .seconds(365 * 86_400) { throw CryptoError("leaf cert TTL must be less than 8760h0m0s") }
+
+        if leafCertTTL < .seconds(3600) {
+            throw CryptoError("leaf cert TTL must be greater or equal than 1h0m0s")
+        }
+        if leafCertTTL > .seconds(365 * 86_400) {
+            throw CryptoError("leaf cert TTL must be less than 8760h0m0s")
+        }
         if intermediateCertTTL < .seconds(3 * 3600) {
             throw CryptoError("Intermediate Cert TTL must be greater or equal than 3h")
         }
+
         if intermediateCertTTL < leafCertTTL * 3 {
             throw CryptoError(
                 "Intermediate Cert TTL must be greater or equal than 3 * LeafCertTTL "
-                    + "(>=\(GoDuration.format(leafCertTTL * 3))).")
+                    + "(>=\(GoDuration.format(leafCertTTL * 3)))."
+            )
         }
     }
 
@@ -173,7 +212,8 @@ struct CAProviderSettings: Sendable {
                 throw CryptoError("error generating ECDSA private key: unknown curve length \(privateKeyBits)")
             }
             return .ec(curve, scalar: curve.group.privateKey(from: random.bytes(curve.size + 8)))
-        default: throw CryptoError("unknown private key type requested: \(privateKeyType)")
+        default:
+            throw CryptoError("unknown private key type requested: \(privateKeyType)")
         }
     }
 }

@@ -61,12 +61,16 @@ struct CARoot: BinaryRecord, JSONWritable, Equatable, Sendable {
 
     /// Returns the ID of a key, as Consul computes it: the SHA-256 of its `SubjectPublicKeyInfo`.
     static func keyID(_ key: PublicKey) throws(CryptoError) -> [UInt8] {
-        if case .ed25519 = key { throw CryptoError("invalid key type: ed25519.PublicKey") }
+        if case .ed25519 = key {
+            throw CryptoError("invalid key type: ed25519.PublicKey")
+        }
         return SHA256.hash(key.info)
     }
 
     /// Returns the bytes in hexadecimal, separated by colons (`connect.HexString`).
-    static func colonHex(_ bytes: [UInt8]) -> String { bytes.map { Hex.encode([$0]) }.joined(separator: ":") }
+    static func colonHex(_ bytes: [UInt8]) -> String {
+        bytes.map { Hex.encode([$0]) }.joined(separator: ":")
+    }
 
     /// Returns the text with a newline at the end, unless it is empty (`lib.EnsureTrailingNewline`).
     static func withTrailingNewline(_ text: String) -> String {

@@ -5,17 +5,27 @@ extension ChainCompiler {
     ///
     /// - Parameter isFailover: true if another resolver falls back to the target. The node is then not part of the
     ///   chain.
-    mutating func resolver(_ target: DiscoveryTarget, isFailover: Bool = false) throws(ChainError) -> DiscoveryNode {
+    mutating func resolver(
+        _ target: DiscoveryTarget,
+        isFailover: Bool = false
+    ) throws(ChainError) -> DiscoveryNode {
         var target = target
         var history: [String] = []
         while true {
-            if let known = chain.nodes["resolver:" + target.id] { return known }
-            if target.options.peer.isEmpty { try noteProtocol(of: target.options.service) }
+            if let known = chain.nodes["resolver:" + target.id] {
+                return known
+            }
+            if target.options.peer.isEmpty {
+                try noteProtocol(of: target.options.service)
+            }
+
             let isCircular = history.contains(target.id)
             history.append(target.id)
+
             if isCircular {
                 throw ChainError("detected circular resolver redirect: [\(history.joined(separator: " -> "))]")
             }
+
             let entry = entries.resolvers[target.options.service]
             if let redirect = entry?.body.record("Redirect") {
                 let redirected = rewritten(target, Self.options(redirect))
@@ -24,77 +34,105 @@ extension ChainCompiler {
                     continue
                 }
             }
+
             let preferred = entry?.body.text("DefaultSubset") ?? ""
             if target.options.subset.isEmpty && !preferred.isEmpty {
                 target = rewritten(target, .init(subset: preferred))
                 continue
             }
+
             return try resolved(target, by: entry, isFailover: isFailover)
         }
     }
 
-    private mutating func resolved(_ target: DiscoveryTarget, by entry: ConfigEntry?, isFailover: Bool)
-        throws(ChainError) -> DiscoveryNode
-    {
+    private mutating func resolved(
+        _ target: DiscoveryTarget,
+        by entry: ConfigEntry?,
+        isFailover: Bool
+    ) throws(ChainError) -> DiscoveryNode {
         let options = target.options
         if !options.subset.isEmpty, entry?.hasSubset(options.subset) != true {
             throw ChainError(
                 "service \(GoQuote.quote(options.service)) does not have a subset named "
-                    + GoQuote.quote(options.subset))
+                    + GoQuote.quote(options.subset)
+            )
         }
+
         let target = try settled(target, by: entry)
         chain.targets[target.id] = target
         retained.insert(target.id)
         var resolver = DiscoveryNode.Resolver(
-            isDefault: entry?.isDefaultResolver ?? true, connectTimeout: target.connectTimeout,
-            requestTimeout: entry?.body.duration("RequestTimeout") ?? .zero, target: target.id)
+            isDefault: entry?.isDefaultResolver ?? true,
+            connectTimeout: target.connectTimeout,
+            requestTimeout: entry?.body.duration("RequestTimeout") ?? .zero,
+            target: target.id
+        )
+
         var node = DiscoveryNode(
-            name: target.id, step: .resolver(resolver), loadBalancer: entry?.body.record("LoadBalancer"))
-        if isFailover { return node }
+            name: target.id,
+            step: .resolver(resolver),
+            loadBalancer: entry?.body.record("LoadBalancer")
+        )
+
+        if isFailover {
+            return node
+        }
+
         chain.nodes[node.key] = node
         guard let failover = entry?.failover(of: options.subset) else { return node }
+
         resolver.failover = try failoverTargets(of: target, failover)
         if !resolver.failover.isEmpty {
             resolver.failoverPolicy = failover.record("Policy") ?? entries.proxyDefaults?.body.record("FailoverPolicy")
         }
+
         node.step = .resolver(resolver)
         chain.nodes[node.key] = node
         return node
     }
 
-    private mutating func settled(_ target: DiscoveryTarget, by entry: ConfigEntry?) throws(ChainError)
-        -> DiscoveryTarget
-    {
+    private mutating func settled(
+        _ target: DiscoveryTarget,
+        by entry: ConfigEntry?
+    ) throws(ChainError) -> DiscoveryTarget {
         var target = target
         let service = entries.services[target.options.service]?.body
         let proxies = entries.proxyDefaults?.body
         target.connectTimeout = connectTimeout(entry)
+
         if target.options.peer.isEmpty {
             target.localityMode =
                 (entry?.body.record("PrioritizeByLocality") ?? proxies?.record("PrioritizeByLocality"))?.text("Mode")
         }
+
         if let subset = entry?.subsets.first(where: { $0.key == target.options.subset })?.value {
             target.subset = subset
         }
+
         if let sni = service?.text("ExternalSNI"), !sni.isEmpty {
             target.sni = sni
             target.isExternal = true
         }
+
         if target.isExternal {
             try refuseForExternal(target.options.service, entry)
             return target
         }
+
         target.meshGatewayMode = service?.record("MeshGateway")?.text("Mode") ?? ""
         if target.meshGatewayMode.isEmpty {
             target.meshGatewayMode = proxies?.record("MeshGateway")?.text("Mode") ?? ""
         }
+
         target.isDialedDirectly = [service, proxies].contains {
             $0?.record("TransparentProxy")?.flag("DialedDirectly") ?? false
         }
+
         if !request.meshGatewayMode.isEmpty && request.meshGatewayMode != target.meshGatewayMode {
             target.meshGatewayMode = request.meshGatewayMode
             customized.meshGateway = true
         }
+
         return target
     }
 
@@ -118,13 +156,15 @@ extension ChainCompiler {
     // MARK: Failover
 
     /// Returns the IDs of the failover targets, after their own redirects.
-    private mutating func failoverTargets(of target: DiscoveryTarget, _ failover: ConfigRecord) throws(ChainError)
-        -> [String]
-    {
+    private mutating func failoverTargets(
+        of target: DiscoveryTarget,
+        _ failover: ConfigRecord
+    ) throws(ChainError) -> [String] {
         var options = Self.options(failover)
         options.datacenter = ""
         var others: [DiscoveryTarget.Options]
         let datacenters = failover.texts("Datacenters")
+
         if !datacenters.isEmpty {
             others = datacenters.map { datacenter in
                 var options = options
@@ -136,10 +176,14 @@ extension ChainCompiler {
         } else {
             others = [options]
         }
+
         // A target cannot be its own failover target.
         let targets = others.map { rewritten(target, $0) }.filter { $0.id != target.id }
         var ids: [String] = []
-        for other in targets { ids.append(try resolver(other, isFailover: true).name) }
+        for other in targets {
+            ids.append(try resolver(other, isFailover: true).name)
+        }
+
         return ids
     }
 
@@ -147,8 +191,11 @@ extension ChainCompiler {
 
     private static func options(_ record: ConfigRecord) -> DiscoveryTarget.Options {
         .init(
-            service: record.text("Service"), subset: record.text("ServiceSubset"),
-            datacenter: record.text("Datacenter"), peer: record.text("Peer"))
+            service: record.text("Service"),
+            subset: record.text("ServiceSubset"),
+            datacenter: record.text("Datacenter"),
+            peer: record.text("Peer")
+        )
     }
 
     mutating func newTarget(_ asked: DiscoveryTarget.Options) -> DiscoveryTarget {
@@ -158,7 +205,11 @@ extension ChainCompiler {
         } else if options.datacenter.isEmpty {
             options.datacenter = request.datacenter
         }
-        if let known = chain.targets[options.id] { return known }
+
+        if let known = chain.targets[options.id] {
+            return known
+        }
+
         var target = DiscoveryTarget(options)
         // The name that a peer uses for the service is not known here.
         if options.peer.isEmpty {
@@ -166,19 +217,29 @@ extension ChainCompiler {
             target.sni = "\(subset)\(options.service).default.\(options.datacenter).internal.\(request.trustDomain)"
             target.name = target.sni
         }
+
         chain.targets[target.id] = target
         return target
     }
 
     /// Returns the target with these options applied. Another service has other subsets, so it resets the subset.
-    private mutating func rewritten(_ target: DiscoveryTarget, _ options: DiscoveryTarget.Options) -> DiscoveryTarget {
+    private mutating func rewritten(
+        _ target: DiscoveryTarget,
+        _ options: DiscoveryTarget.Options
+    ) -> DiscoveryTarget {
         var merged = target.options
         if !options.service.isEmpty && options.service != merged.service {
             merged.service = options.service
             merged.subset = ""
         }
-        if !options.subset.isEmpty { merged.subset = options.subset }
-        if !options.datacenter.isEmpty { merged.datacenter = options.datacenter }
+
+        if !options.subset.isEmpty {
+            merged.subset = options.subset
+        }
+        if !options.datacenter.isEmpty {
+            merged.datacenter = options.datacenter
+        }
+
         merged.peer = options.peer
         return newTarget(merged)
     }
@@ -188,12 +249,17 @@ extension ChainCompiler {
     /// Throws if the service's protocol differs from that of earlier services in the chain.
     mutating func noteProtocol(of service: String) throws(ChainError) {
         let name = (entries.services[service] ?? entries.proxyDefaults)?.protocolName ?? "tcp"
-        if chain.protocolName.isEmpty { chain.protocolName = name }
+        if chain.protocolName.isEmpty {
+            chain.protocolName = name
+        }
+
         guard chain.protocolName != name else { return }
+
         throw ChainError(
             "discovery chain \(GoQuote.quote(request.service)) uses inconsistent protocols; service "
                 + "\(GoQuote.quote(service)) has \(GoQuote.quote(name)) which is not "
-                + GoQuote.quote(chain.protocolName))
+                + GoQuote.quote(chain.protocolName)
+        )
     }
 }
 

@@ -28,7 +28,10 @@ struct ChainCompiler {
     static let maxDepth = 500
     static let maxSplits = 20_000
 
-    static func compile(_ request: ChainRequest, _ entries: ChainEntries) throws(ChainError) -> DiscoveryChain {
+    static func compile(
+        _ request: ChainRequest,
+        _ entries: ChainEntries
+    ) throws(ChainError) -> DiscoveryChain {
         var compiler = ChainCompiler(request, entries)
         return try compiler.compile()
     }
@@ -43,21 +46,25 @@ struct ChainCompiler {
 
     private mutating func compile() throws(ChainError) -> DiscoveryChain {
         guard !request.service.isEmpty else { throw ChainError("serviceName is required") }
+
         noteServiceSettings()
         chain.start = try assemble()
         try refuseCycles()
         try flattenSplitters()
         removeUnreachable()
+
         if isAdvanced && !ConfigRule.isHTTPLike(chain.protocolName) {
             throw ChainError(
                 "discovery chain \(GoQuote.quote(request.service)) uses a protocol "
                     + "\(GoQuote.quote(chain.protocolName)) that does not permit advanced routing or splitting behavior"
             )
         }
+
         if !request.protocolName.isEmpty && request.protocolName != chain.protocolName {
             chain.protocolName = request.protocolName
             customized.protocolName = true
         }
+
         chain.customizationHash = customizationHash
         chain.isDefault = isDefault
         return chain
@@ -72,6 +79,7 @@ struct ChainCompiler {
 
     private var customizationHash: String {
         guard customized != Customized() else { return "" }
+
         let mode = customized.meshGateway ? request.meshGatewayMode : ""
         let hash = StructureHash.structure(
             "",
@@ -79,12 +87,18 @@ struct ChainCompiler {
                 ("OverrideMeshGateway", .structure("MeshGatewayConfig", [("Mode", .string(mode))])),
                 ("OverrideProtocol", .string(customized.protocolName ? request.protocolName : "")),
                 ("OverrideConnectTimeout", .int(customized.connectTimeout ? request.connectTimeout.nanoseconds : 0)),
-            ])
+            ]
+        )
+
         return String(String(hash.value, radix: 16).prefix(8))
     }
 
     private var isDefault: Bool {
-        guard case .resolver(let resolver)? = chain.startNode?.step, resolver.isDefault else { return false }
+        guard case .resolver(let resolver)? = chain.startNode?.step,
+            resolver.isDefault
+        else {
+            return false
+        }
         return chain.targets[resolver.target]?.options.service == request.service
     }
 
@@ -94,14 +108,19 @@ struct ChainCompiler {
         guard let router = entries.routers[request.service] else {
             return try splitterOrResolver(newTarget(.init(service: request.service)))
         }
+
         if ignoresAdvanced {
             customized.protocolName = true
             return try splitterOrResolver(newTarget(.init(service: request.service)))
         }
+
         isAdvanced = true
         try noteProtocol(of: request.service)
         var routes: [DiscoveryNode.Route] = []
-        for route in router.body.records("Routes") { routes.append(try compiled(route)) }
+        for route in router.body.records("Routes") {
+            routes.append(try compiled(route))
+        }
+
         let rest = try splitterOrResolver(newTarget(.init(service: router.name)))
         routes.append(DiscoveryNode.Route(definition: Self.catchAll(router.name), next: rest))
         let node = DiscoveryNode(name: Self.nodeName(request.service), step: .router(routes))
@@ -124,32 +143,51 @@ struct ChainCompiler {
         let match = ConfigRecord("ServiceRouteHTTPMatch", [("PathPrefix", .text("/"))])
         let destination = ConfigRecord(
             "ServiceRouteDestination",
-            [("Service", .text(service)), ("Namespace", .text("default")), ("Partition", .text("default"))])
+            [
+                ("Service", .text(service)),
+                ("Namespace", .text("default")),
+                ("Partition", .text("default")),
+            ]
+        )
+
         return ConfigRecord(
             "ServiceRoute",
             [
                 ("Match", .record(ConfigRecord("ServiceRouteMatch", [("HTTP", .record(match))]))),
                 ("Destination", .record(destination)),
-            ])
+            ]
+        )
     }
 
-    static func nodeName(_ service: String) -> String { service + ".default.default" }
+    static func nodeName(_ service: String) -> String {
+        service + ".default.default"
+    }
 
     /// Returns the key of the service's splitter, or else of the target's resolver.
     private mutating func splitterOrResolver(_ target: DiscoveryTarget) throws(ChainError) -> String {
-        if let splitter = try splitter(target.options.service, depth: 0) { return splitter }
+        if let splitter = try splitter(target.options.service, depth: 0) {
+            return splitter
+        }
         return try resolver(target).key
     }
 
     private mutating func splitter(_ service: String, depth: Int) throws(ChainError) -> String? {
         var node = DiscoveryNode(name: Self.nodeName(service), step: .splitter([]))
-        if chain.nodes[node.key] != nil { return node.key }
+        if chain.nodes[node.key] != nil {
+            return node.key
+        }
+
         guard let entry = entries.splitters[service] else { return nil }
+
         if ignoresAdvanced {
             customized.protocolName = true
             return nil
         }
-        guard depth < Self.maxDepth else { throw ChainError("discovery chain has too many splitters in a row") }
+
+        guard depth < Self.maxDepth else {
+            throw ChainError("discovery chain has too many splitters in a row")
+        }
+
         // Added before its splits are compiled, so that a cycle ends here.
         chain.nodes[node.key] = node
         var splits: [DiscoveryNode.Split] = []
@@ -158,7 +196,11 @@ struct ChainCompiler {
             let target = named.isEmpty ? service : named
             let subset = split.text("ServiceSubset")
             var next: String?
-            if subset.isEmpty && target != service { next = try splitter(target, depth: depth + 1) }
+
+            if subset.isEmpty && target != service {
+                next = try splitter(target, depth: depth + 1)
+            }
+
             if next == nil {
                 let resolved = try resolver(newTarget(.init(service: target, subset: subset)))
                 if node.loadBalancer == nil, ConfigEntry.isHashBased(resolved.loadBalancer) {
@@ -166,8 +208,10 @@ struct ChainCompiler {
                 }
                 next = resolved.key
             }
+
             splits.append(.init(definition: split, weight: split.float("Weight"), next: next ?? ""))
         }
+
         node.step = .splitter(splits)
         chain.nodes[node.key] = node
         isAdvanced = true
@@ -185,6 +229,7 @@ struct ChainCompiler {
             }
             path.append((key, chain.nodes[key]?.next ?? []))
         }
+
         try enter(chain.start)
         while !path.isEmpty {
             // Visits the last of the next nodes first, as in Consul.
@@ -194,7 +239,10 @@ struct ChainCompiler {
                 finished.insert(done)
                 continue
             }
-            if !finished.contains(next) { try enter(next) }
+
+            if !finished.contains(next) {
+                try enter(next)
+            }
         }
     }
 
@@ -205,23 +253,36 @@ struct ChainCompiler {
             var isFlat = true
             for key in chain.nodes.keys.sorted(by: { $0.precedesInBytes($1) }) {
                 guard case .splitter(let splits)? = chain.nodes[key]?.step else { continue }
+
                 let flat = splits.flatMap { flattened($0) }
-                if flat.count == splits.count, zip(flat, splits).allSatisfy({ $0.next == $1.next }) { continue }
+                if flat.count == splits.count, zip(flat, splits).allSatisfy({ $0.next == $1.next }) {
+                    continue
+                }
+
                 count += flat.count
-                guard count <= Self.maxSplits else { throw ChainError("discovery chain has too many splits") }
+                guard count <= Self.maxSplits else {
+                    throw ChainError("discovery chain has too many splits")
+                }
+
                 chain.nodes[key]?.step = .splitter(flat)
                 isFlat = false
             }
-            if isFlat { return }
+
+            if isFlat {
+                return
+            }
         }
     }
 
     private func flattened(_ split: DiscoveryNode.Split) -> [DiscoveryNode.Split] {
         guard case .splitter(let inner)? = chain.nodes[split.next]?.step else { return [split] }
+
         return inner.map { innerSplit in
             DiscoveryNode.Split(
                 definition: Self.merged(innerSplit.definition, into: split.definition),
-                weight: ConfigEntry.normalizedWeight(split.weight * innerSplit.weight / 100), next: innerSplit.next)
+                weight: ConfigEntry.normalizedWeight(split.weight * innerSplit.weight / 100),
+                next: innerSplit.next
+            )
         }
     }
 
@@ -230,26 +291,43 @@ struct ChainCompiler {
     private static func merged(_ inner: ConfigRecord, into outer: ConfigRecord) -> ConfigRecord {
         var result = inner
         result["RequestHeaders"] = merged(outer.record("RequestHeaders"), inner.record("RequestHeaders"))
-        result["ResponseHeaders"] = merged(inner.record("ResponseHeaders"), outer.record("ResponseHeaders"))
+        result["ResponseHeaders"] = merged(
+            inner.record("ResponseHeaders"),
+            outer.record("ResponseHeaders")
+        )
+
         return result
     }
 
     /// `MergeHTTPHeaderModifiers`.
     private static func merged(_ base: ConfigRecord?, _ overrides: ConfigRecord?) -> ConfigValue {
-        let isSet: (ConfigRecord?) -> Bool = { record in ["Add", "Set", "Remove"].contains { record?.has($0) ?? false }
+        let isSet: (ConfigRecord?) -> Bool = { record in
+            ["Add", "Set", "Remove"].contains { record?.has($0) ?? false }
         }
         guard isSet(base), var merged = base else { return overrides.map(ConfigValue.record) ?? .null }
         guard isSet(overrides), let overrides else { return .record(merged) }
+
         for field in ["Add", "Set"] {
             guard case .map(let added) = overrides[field] else { continue }
+
             var map = SortedMap<ConfigValue>()
-            if case .map(let known) = merged[field] { map = known }
-            for (name, value) in added.pairs { map[name] = value }
+            if case .map(let known) = merged[field] {
+                map = known
+            }
+
+            for (name, value) in added.pairs {
+                map[name] = value
+            }
+
             merged[field] = .map(map)
         }
+
         let removed = merged.texts("Remove")
         let more = overrides.texts("Remove").filter { !removed.contains($0) }
-        if !more.isEmpty { merged["Remove"] = .list((removed + more).map(ConfigValue.text)) }
+        if !more.isEmpty {
+            merged["Remove"] = .list((removed + more).map(ConfigValue.text))
+        }
+
         return .record(merged)
     }
 
@@ -257,8 +335,11 @@ struct ChainCompiler {
         var reached: Set<String> = []
         var waiting = [chain.start]
         while let key = waiting.popLast() {
-            if reached.insert(key).inserted { waiting += chain.nodes[key]?.next ?? [] }
+            if reached.insert(key).inserted {
+                waiting += chain.nodes[key]?.next ?? []
+            }
         }
+
         chain.nodes = chain.nodes.filter { reached.contains($0.key) }
         chain.targets = chain.targets.filter { retained.contains($0.key) }
     }
@@ -267,5 +348,8 @@ struct ChainCompiler {
 /// Consul's error for entries that form no valid discovery chain.
 struct ChainError: Error, Equatable {
     let message: String
-    init(_ message: String) { self.message = message }
+
+    init(_ message: String) {
+        self.message = message
+    }
 }

@@ -29,14 +29,22 @@ struct DiscoveryChain: JSONWritable, Equatable, Sendable {
             json.member("CustomizationHash", unlessEmpty: customizationHash)
             json.member("Default", ifTrue: isDefault)
             json.member("Protocol", unlessEmpty: protocolName)
-            if let serviceMeta, !serviceMeta.isEmpty { json.member("ServiceMeta", serviceMeta) }
+
+            if let serviceMeta, !serviceMeta.isEmpty {
+                json.member("ServiceMeta", serviceMeta)
+            }
+
             json.member("EnvoyExtensions", unlessEmpty: envoyExtensions)
             json.member("StartNode", unlessEmpty: start)
             json.member("Nodes", unlessEmpty: SortedMap(nodes))
             json.member("Targets", unlessEmpty: SortedMap(targets))
             json.member("AutoVirtualIPs", virtualIP.map { [$0] })
+
             // Only Consul Enterprise gives addresses to ports.
-            if json.has(.portAddresses) { json.member("AutoPortVirtualIPs", JSONValue.null) }
+            if json.has(.portAddresses) {
+                json.member("AutoPortVirtualIPs", JSONValue.null)
+            }
+
             json.member("ManualVirtualIPs", virtualIP.map { _ in [String]() })
         }
     }
@@ -116,11 +124,15 @@ struct DiscoveryNode: JSONWritable, Equatable, Sendable {
 
         func write(to json: inout JSONWriter) {
             json.object { json in
-                if connectTimeout != .zero { json.member("ConnectTimeout", connectTimeout) }
+                if connectTimeout != .zero {
+                    json.member("ConnectTimeout", connectTimeout)
+                }
+
                 json.member("Default", ifTrue: isDefault)
                 json.member("RequestTimeout", unlessZero: requestTimeout.nanoseconds)
                 json.member("Target", unlessEmpty: target)
                 guard !failover.isEmpty else { return }
+
                 json.object("Failover") { json in
                     json.member("Targets", unlessEmpty: failover)
                     json.member("Policy", unlessNil: failoverPolicy)
@@ -156,11 +168,13 @@ struct DiscoveryNode: JSONWritable, Equatable, Sendable {
         json.object { json in
             json.member("Type", type)
             json.member("Name", name)
+
             switch step {
             case .router(let routes): json.member("Routes", unlessEmpty: routes)
             case .splitter(let splits): json.member("Splits", unlessEmpty: splits)
             case .resolver(let resolver): json.member("Resolver", unlessNil: resolver)
             }
+
             json.member("LoadBalancer", unlessNil: loadBalancer)
         }
     }
@@ -174,7 +188,9 @@ struct DiscoveryTarget: JSONWritable, Equatable, Sendable {
 
         /// `ChainID`.
         var id: String {
-            if !peer.isEmpty { return "\(service).default.default.external.\(peer)" }
+            if !peer.isEmpty {
+                return "\(service).default.default.external.\(peer)"
+            }
             return (subset.isEmpty ? "" : subset + ".") + "\(service).default.default.\(datacenter)"
         }
     }
@@ -201,7 +217,10 @@ struct DiscoveryTarget: JSONWritable, Equatable, Sendable {
 
     func write(to json: inout JSONWriter) {
         json.object { json in
-            if connectTimeout != .zero { json.member("ConnectTimeout", connectTimeout) }
+            if connectTimeout != .zero {
+                json.member("ConnectTimeout", connectTimeout)
+            }
+
             json.member("ID", id)
             json.member("Service", unlessEmpty: options.service)
             json.member("ServiceSubset", unlessEmpty: options.subset)
@@ -215,7 +234,10 @@ struct DiscoveryTarget: JSONWritable, Equatable, Sendable {
             json.member("External", ifTrue: isExternal)
             json.member("SNI", unlessEmpty: sni)
             json.member("Name", unlessEmpty: name)
-            if let localityMode { json.object("PrioritizeByLocality") { $0.member("Mode", unlessEmpty: localityMode) } }
+
+            if let localityMode {
+                json.object("PrioritizeByLocality") { $0.member("Mode", unlessEmpty: localityMode) }
+            }
         }
     }
 }

@@ -54,7 +54,10 @@ struct GatewayService: BinaryRecord, JSONWritable, Sendable {
             json.member("FromWildcard", ifTrue: isFromWildcard)
             json.member("ServiceKind", unlessEmpty: serviceKind.rawValue)
             json.indexes(indexes)
-            if json.has(.hostRewrite) { json.member("AutoHostRewrite", ifTrue: rewritesHost) }
+
+            if json.has(.hostRewrite) {
+                json.member("AutoHostRewrite", ifTrue: rewritesHost)
+            }
         }
     }
 

@@ -51,16 +51,24 @@ struct Intention: Filterable, JSONWritable, Sendable {
         ]
         var bytes = texts.flatMap { Array($0.utf8) }
         bytes += Int64(precedence).littleEndianBytes
-        for (key, value) in meta?.pairs ?? [] { bytes += Array(key.utf8) + Array(value.utf8) }
+
+        for (key, value) in meta?.pairs ?? [] {
+            bytes += Array(key.utf8) + Array(value.utf8)
+        }
+
         hash = BLAKE2b.hash256(bytes)
     }
 
     /// Orders intentions by precedence, highest first, and then by name (`IntentionPrecedenceSorter`).
     static func precedes(_ a: Intention, _ b: Intention) -> Bool {
-        if a.precedence != b.precedence { return a.precedence > b.precedence }
+        if a.precedence != b.precedence {
+            return a.precedence > b.precedence
+        }
+
         for (first, second) in zip(a.sortTexts, b.sortTexts) where !first.hasSameBytes(as: second) {
             return first.precedesInBytes(second)
         }
+
         return false
     }
 
@@ -68,8 +76,13 @@ struct Intention: Filterable, JSONWritable, Sendable {
 
     func write(to json: inout JSONWriter) {
         json.object { json in
-            if let createdAt { json.member("CreatedAt", Timestamp.rfc3339(nanoseconds: createdAt)) }
-            if let updatedAt { json.member("UpdatedAt", Timestamp.rfc3339(nanoseconds: updatedAt)) }
+            if let createdAt {
+                json.member("CreatedAt", Timestamp.rfc3339(nanoseconds: createdAt))
+            }
+            if let updatedAt {
+                json.member("UpdatedAt", Timestamp.rfc3339(nanoseconds: updatedAt))
+            }
+
             json.member("ID", unlessEmpty: id)
             json.member("Description", unlessEmpty: description)
             json.member("SourceNS", sourceNamespace)
@@ -81,18 +94,36 @@ struct Intention: Filterable, JSONWritable, Sendable {
             json.member("Action", unlessEmpty: action)
             json.member("Permissions", unlessEmpty: permissions)
             json.member("JWT", unlessNil: jwt)
-            if let meta, !meta.isEmpty { json.member("Meta", meta) }
+
+            if let meta, !meta.isEmpty {
+                json.member("Meta", meta)
+            }
+
             json.member("Precedence", precedence)
-            if !hash.isEmpty { json.base64("Hash", hash) }
+            if !hash.isEmpty {
+                json.base64("Hash", hash)
+            }
+
             json.indexes(indexes)
         }
     }
 
     static let filterSchema = FilterSchema(
-        ("ID", .string), ("Description", .string), ("SourceNS", .string), ("SourceName", .string),
-        ("DestinationNS", .string), ("DestinationName", .string), ("SourcePartition", .string),
-        ("DestinationPartition", .string), ("SourcePeer", .string), ("SourceSamenessGroup", .string),
-        ("SourceType", .string), ("Action", .string), ("Meta", .stringMap), ("Precedence", .int))
+        ("ID", .string),
+        ("Description", .string),
+        ("SourceNS", .string),
+        ("SourceName", .string),
+        ("DestinationNS", .string),
+        ("DestinationName", .string),
+        ("SourcePartition", .string),
+        ("DestinationPartition", .string),
+        ("SourcePeer", .string),
+        ("SourceSamenessGroup", .string),
+        ("SourceType", .string),
+        ("Action", .string),
+        ("Meta", .stringMap),
+        ("Precedence", .int)
+    )
 
     func filterValue(_ field: String) -> FilterValue? {
         switch field {
@@ -122,13 +153,24 @@ struct Intention: Filterable, JSONWritable, Sendable {
         source.set("Description", description)
         source.set("Peer", sourcePeer)
         source.set("SamenessGroup", sourceSamenessGroup)
-        if let meta { source["LegacyMeta"] = .map(SortedMap(meta.pairs.map { (key: $0.key, value: .text($0.value)) })) }
+
+        if let meta {
+            source["LegacyMeta"] = .map(
+                SortedMap(
+                    meta.pairs.map {
+                        (key: $0.key, value: .text($0.value))
+                    }
+                )
+            )
+        }
+
         if isLegacy {
             source["LegacyCreateTime"] = createdAt.map { .int($0) } ?? .null
             source["LegacyUpdateTime"] = updatedAt.map { .int($0) } ?? .null
         } else if !permissions.isEmpty {
             source["Permissions"] = .list(permissions.map { .record($0) })
         }
+
         return source
     }
 
@@ -136,19 +178,34 @@ struct Intention: Filterable, JSONWritable, Sendable {
     var refusals: [String] {
         var refusals: [String] = []
         let parts = [
-            ("SourceNS", sourceNamespace), ("SourceName", sourceName), ("DestinationNS", destinationNamespace),
+            ("SourceNS", sourceNamespace),
+            ("SourceName", sourceName),
+            ("DestinationNS", destinationNamespace),
             ("DestinationName", destinationName),
         ]
-        for (name, value) in parts where value.isEmpty { refusals.append("\(name) must be set") }
+
+        for (name, value) in parts where value.isEmpty {
+            refusals.append("\(name) must be set")
+        }
+
         refusals += wildcardRefusals("Source", sourceNamespace, sourceName)
         refusals += wildcardRefusals("Destination", destinationNamespace, destinationName)
+
         if description.utf8.count > Metadata.maxValueLength {
             refusals.append("Description exceeds maximum length \(Metadata.maxValueLength)")
         }
+
         refusals += Metadata.refusals(ofEntry: meta)
-        if ![Self.allow, Self.deny].contains(action) { refusals.append("Action must be set to 'allow' or 'deny'") }
-        if !permissions.isEmpty { refusals.append("Permissions must not be set when using the legacy APIs") }
-        if sourceType != Self.consul { refusals.append("SourceType must be set to 'consul'") }
+        if ![Self.allow, Self.deny].contains(action) {
+            refusals.append("Action must be set to 'allow' or 'deny'")
+        }
+        if !permissions.isEmpty {
+            refusals.append("Permissions must not be set when using the legacy APIs")
+        }
+        if sourceType != Self.consul {
+            refusals.append("SourceType must be set to 'consul'")
+        }
+
         return refusals
     }
 
@@ -160,9 +217,11 @@ struct Intention: Filterable, JSONWritable, Sendable {
                 refusals.append("\(side)\(part): wildcard character '*' cannot be used with partial values")
             }
         }
+
         if name != Self.wildcard && namespace == Self.wildcard {
             refusals.append("\(side)Name: exact value cannot follow wildcard namespace")
         }
+
         return refusals
     }
 }
@@ -188,19 +247,23 @@ extension ConfigEntry {
         intention.createdAt = source.optionalInt("LegacyCreateTime")
         intention.updatedAt = source.optionalInt("LegacyUpdateTime")
         intention.indexes = indexes
+
         if intention.id.isEmpty {
             intention.meta = meta
         } else {
             intention.meta = source.textMap("LegacyMeta")
             intention.setHash()
         }
+
         return intention
     }
 
     /// True if all sources were created through the deprecated API.
     var isLegacy: Bool { sources.allSatisfy { $0.has("LegacyID") } }
 
-    mutating func set(sources: [ConfigRecord]) { body["Sources"] = .list(sources.map { .record($0) }) }
+    mutating func set(sources: [ConfigRecord]) {
+        body["Sources"] = .list(sources.map { .record($0) })
+    }
 
     // Normalization and validation of entries whose sources come from the deprecated API (`LegacyNormalize`,
     // `LegacyValidate`).
@@ -209,17 +272,26 @@ extension ConfigEntry {
         let most: Int64 = name == Intention.wildcard ? 6 : 9
         body.set("Kind", kind.rawValue)
         body.change("Sources") { source in
-            if source.text("Type").isEmpty { source.set("Type", Intention.consul) }
+            if source.text("Type").isEmpty {
+                source.set("Type", Intention.consul)
+            }
+
             source["Precedence"] = .int(source.text("Name") == Intention.wildcard ? most - 1 : most)
-            if source["LegacyMeta"].isNull { source["LegacyMeta"] = .map([:]) }
+            if source["LegacyMeta"].isNull {
+                source["LegacyMeta"] = .map([:])
+            }
         }
+
         sortSources()
         hash = body.structureHash(release).value
     }
 
     /// Validates only what concerns the whole entry. Each intention has already been validated.
     func validateLegacy() throws(FormatError) {
-        if meta?.isEmpty == false { throw FormatError("Meta must be omitted for legacy intention writes") }
+        if meta?.isEmpty == false {
+            throw FormatError("Meta must be omitted for legacy intention writes")
+        }
+
         var seen: Set<KVKey> = []
         for (index, source) in sources.enumerated() where !seen.insert(KVKey(source.text("Name"))).inserted {
             throw FormatError("Sources[\(index)] defines \(GoQuote.quote(source.text("Name"))) more than once")
@@ -229,7 +301,9 @@ extension ConfigEntry {
 
 extension Intention {
     static let shape = JSONStruct.aliased(
-        "structs.Intention", adding: ["Hash string", "CreatedAt string", "UpdatedAt string"])
+        "structs.Intention",
+        adding: ["Hash string", "CreatedAt string", "UpdatedAt string"]
+    )
 
     /// Reads an intention from a client. Its times and its hash are ignored, because Consul sets them.
     init(_ object: inout JSONObjectReader) {
@@ -246,7 +320,13 @@ extension Intention {
         sourceType = object.string("SourceType", type: "structs.IntentionSourceType")
         action = object.string("Action", type: "structs.IntentionAction")
         let type = "[]*structs.IntentionPermission"
-        permissions = object.records("Permissions", of: ConfigSchema["IntentionPermission"], type: type) ?? []
+        permissions =
+            object.records(
+                "Permissions",
+                of: ConfigSchema["IntentionPermission"],
+                type: type
+            ) ?? []
+
         jwt = object.record("JWT", of: ConfigSchema["IntentionJWTRequirement"])
         _ = (object.string("DefaultAddr"), object.int("DefaultPort"))
         meta = object.sortedStringMap("Meta")
@@ -262,29 +342,42 @@ extension JSONObjectReader {
         self.struct(name, .plain("structs.\(schema.name)")) { $0.record(of: schema) }
     }
 
-    fileprivate mutating func records(_ name: String, of schema: ConfigSchema, type: String) -> [ConfigRecord]? {
+    fileprivate mutating func records(
+        _ name: String,
+        of schema: ConfigSchema,
+        type: String
+    ) -> [ConfigRecord]? {
         structs(name, type: type, of: .plain("structs.\(schema.name)")) { $0.record(of: schema) }
     }
 
     private mutating func record(of schema: ConfigSchema) -> ConfigRecord {
         var record = schema.zero
         for field in schema.fields where release.has(since: field.since) {
-            if let value = value(field.name, of: field.type) { record[field.name] = value }
+            if let value = value(field.name, of: field.type) {
+                record[field.name] = value
+            }
         }
+
         return record
     }
 
     /// Reads the types that intentions have, and ignores all others.
     private mutating func value(_ name: String, of type: ConfigType) -> ConfigValue? {
         switch type {
-        case .string(let type): .text(string(name, type: type))
-        case .bool: .bool(bool(name))
-        case .int: .int(Int64(int(name)))
-        case .list(.string): strings(name).map { .list($0.map { .text($0) }) }
+        case .string(let type):
+            .text(string(name, type: type))
+        case .bool:
+            .bool(bool(name))
+        case .int:
+            .int(Int64(int(name)))
+        case .list(.string):
+            strings(name).map { .list($0.map { .text($0) }) }
         case .list(.structure(let schema)):
             records(name, of: schema, type: "[]structs.\(schema.name)").map { .list($0.map { .record($0) }) }
-        case .pointer(.structure(let schema)): record(name, of: schema).map { .record($0) }
-        default: nil
+        case .pointer(.structure(let schema)):
+            record(name, of: schema).map { .record($0) }
+        default:
+            nil
         }
     }
 }

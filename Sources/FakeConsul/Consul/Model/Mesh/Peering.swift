@@ -6,7 +6,9 @@ struct Peering: ProtobufRecord, Equatable, Sendable {
         case undefined, pending, establishing, active, failing, deleting, terminated
 
         var name: String {
-            ["UNDEFINED", "PENDING", "ESTABLISHING", "ACTIVE", "FAILING", "DELETING", "TERMINATED"][Int(rawValue)]
+            [
+                "UNDEFINED", "PENDING", "ESTABLISHING", "ACTIVE", "FAILING", "DELETING", "TERMINATED",
+            ][Int(rawValue)]
         }
     }
 
@@ -28,13 +30,19 @@ struct Peering: ProtobufRecord, Equatable, Sendable {
 
     /// True if this cluster dials the other one. Only the cluster that has received a token does.
     var dials: Bool { !addressesToDial.isEmpty }
-    var addressesToDial: [String] { manualServerAddresses.isEmpty ? peerServerAddresses : manualServerAddresses }
+
+    var addressesToDial: [String] {
+        manualServerAddresses.isEmpty ? peerServerAddresses : manualServerAddresses
+    }
+
     /// False if the other cluster has ended the peering, or if it is being deleted.
     var isActive: Bool { state != .terminated && state != .deleting && deletedAt == nil }
 
     /// Returns Consul's error for an invalid name, or nil.
     static func refusal(ofName name: String) -> String? {
-        if name.utf8.count <= 63 && ConfigEntry.isLabel(name) { return nil }
+        if name.utf8.count <= 63 && ConfigEntry.isLabel(name) {
+            return nil
+        }
         return "\(name) is not a valid peer name: a valid peering name must consist of lower case alphanumeric "
             + "characters or '-', and must start and end with an alphanumeric character"
     }
@@ -87,10 +95,14 @@ struct PeeringView: JSONWritable, Sendable {
         json.object { json in
             json.member("ID", peering.id)
             json.member("Name", peering.name)
+
             if let time = peering.deletedAt {
                 json.member("DeletedAt", Timestamp.rfc3339(nanoseconds: time.nanoseconds))
             }
-            if let meta = peering.meta, !meta.isEmpty { json.member("Meta", meta) }
+            if let meta = peering.meta, !meta.isEmpty {
+                json.member("Meta", meta)
+            }
+
             json.member("State", peering.state.name)
             json.member("PeerID", unlessEmpty: peering.peerID)
             json.member("PeerCAPems", unlessEmpty: peering.peerCAPems)
@@ -131,12 +143,16 @@ struct PeeringSecrets: ProtobufRecord, Equatable, Sendable {
 
 /// A change of a peering's secrets (`pbpeering.SecretsWriteRequest`), with the secrets that it names.
 struct PeeringSecretsChange: BinaryRecord, Equatable, Sendable {
-    enum Kind: String, BinaryCodable, Sendable { case generateToken, exchange, promotePending, establish }
+    enum Kind: String, BinaryCodable, Sendable {
+        case generateToken, exchange, promotePending, establish
+    }
 
     var kind = Kind.generateToken
     var secrets = PeeringSecrets()
 
-    mutating func fields(_ io: inout some BinaryFields) { io(&kind, &secrets) }
+    mutating func fields(_ io: inout some BinaryFields) {
+        io(&kind, &secrets)
+    }
 }
 
 /// The root certificates of a peer (`pbpeering.PeeringTrustBundle`). Consul's peers send it over their streams. Here,
@@ -163,7 +179,9 @@ struct PeeringTrustBundle: ProtobufRecord, Equatable, Sendable {
 }
 
 extension Peering.State: ProtobufValue {
-    func write(as field: UInt64, to writer: inout ProtobufWriter) { writer.uint(field, UInt64(rawValue)) }
+    func write(as field: UInt64, to writer: inout ProtobufWriter) {
+        writer.uint(field, UInt64(rawValue))
+    }
 
     static func read(_ field: UInt64, of message: ProtobufMessage) -> Self {
         UInt8(exactly: message.uint(field)).flatMap(Self.init) ?? .undefined
@@ -185,6 +203,7 @@ extension SortedMap: ProtobufValue where Value == String {
         StringMap(
             try message.messages(field).map { (pair) throws(FormatError) in
                 (key: try pair.text(1), value: try pair.text(2))
-            })
+            }
+        )
     }
 }

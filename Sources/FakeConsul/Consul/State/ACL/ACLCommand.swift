@@ -54,7 +54,9 @@ struct ACLCommand: BinaryRecord, Sendable {
 
     /// The beginning of Consul's error message if the command is rejected.
     var failurePrefix: String {
-        if resetIndex != nil || serverManagementToken != nil { return "" }
+        if resetIndex != nil || serverManagementToken != nil {
+            return ""
+        }
         let verb = deleted.isEmpty ? (kind == .token ? "write" : "upsert") : "delete"
         return "Failed to apply \(kind.words) \(verb) request: "
     }

@@ -19,30 +19,44 @@ struct ACLTables: ACLSource, BinaryRecord {
     ///
     /// - Throws: go-memdb's error for an invalid ID.
     static func key(_ id: String, of kind: String) throws(ConsulError) -> KVKey {
-        do throws(FormatError) { return KVKey(try UUIDText.tableKey(id)) } catch {
+        do throws(FormatError) {
+            return KVKey(try UUIDText.tableKey(id))
+        } catch {
             throw .internal("failed acl \(kind) lookup: index error: \(error.message)")
         }
     }
 
-    func policy(id: String) throws(ConsulError) -> ACLPolicy? { policies[other: try Self.key(id, of: "policy")] }
+    func policy(id: String) throws(ConsulError) -> ACLPolicy? {
+        policies[other: try Self.key(id, of: "policy")]
+    }
 
-    func policy(named name: String) -> ACLPolicy? { policies[.folded(name)] }
+    func policy(named name: String) -> ACLPolicy? {
+        policies[.folded(name)]
+    }
 
-    func role(id: String) throws(ConsulError) -> ACLRole? { roles[other: try Self.key(id, of: "role")].map(named) }
+    func role(id: String) throws(ConsulError) -> ACLRole? {
+        roles[other: try Self.key(id, of: "role")].map(named)
+    }
 
-    func role(named name: String) -> ACLRole? { roles[.folded(name)].map(named) }
+    func role(named name: String) -> ACLRole? {
+        roles[.folded(name)].map(named)
+    }
 
     func token(accessor id: String) throws(ConsulError) -> ACLToken? {
         tokens[other: try Self.key(id, of: "token")].map(named)
     }
 
-    func token(secret: String) -> ACLToken? { tokens[KVKey(secret)].map(named) }
+    func token(secret: String) -> ACLToken? {
+        tokens[KVKey(secret)].map(named)
+    }
 
     func bindingRule(id: String) throws(ConsulError) -> ACLBindingRule? {
         bindingRules[try Self.key(id, of: "binding rule")]
     }
 
-    func authMethod(named name: String) -> ACLAuthMethod? { authMethods[.folded(name)] }
+    func authMethod(named name: String) -> ACLAuthMethod? {
+        authMethods[.folded(name)]
+    }
 
     // MARK: Names
 
@@ -63,7 +77,9 @@ struct ACLTables: ACLSource, BinaryRecord {
     }
 
     private func namedPolicies(_ links: [ACLLink]) -> [ACLLink] {
-        links.compactMap { link in policies[other: .uuid(link.id)].map { ACLLink(id: link.id, name: $0.name) } }
+        links.compactMap { link in
+            policies[other: .uuid(link.id)].map { ACLLink(id: link.id, name: $0.name) }
+        }
     }
 
     // MARK: Lists
@@ -80,29 +96,39 @@ struct ACLTables: ACLSource, BinaryRecord {
     /// - Throws: Consul's error for more than one filter, or for an invalid ID.
     func tokens(_ filter: TokenFilter, _ release: ConsulRelease) throws(ConsulError) -> [ACLToken] {
         var filter = filter
-        if !release.has(.tokensByService) { filter.serviceName = "" }
-        let asked = [filter.policy, filter.role, filter.authMethod, filter.serviceName].filter { !$0.isEmpty }
+        if !release.has(.tokensByService) {
+            filter.serviceName = ""
+        }
+
+        let asked = [
+            filter.policy, filter.role, filter.authMethod, filter.serviceName,
+        ].filter { !$0.isEmpty }
         guard asked.count <= 1 else {
             let others = release.has(.tokensByService) ? "policy, role, serviceName" : "policy, role"
             throw .internal("can only filter by one of \(others), or methodName at a time")
         }
+
         var found = tokens.all
         if !filter.policy.isEmpty {
             let id = try Self.key(filter.policy, of: "token")
             found = found.filter { $0.policies.contains { KVKey.uuid($0.id) == id } }
         }
+
         if !filter.role.isEmpty {
             let id = try Self.key(filter.role, of: "token")
             found = found.filter { $0.roles.contains { KVKey.uuid($0.id) == id } }
         }
+
         if !filter.authMethod.isEmpty {
             let method = KVKey.folded(filter.authMethod)
             found = found.filter { KVKey.folded($0.authMethod) == method }
         }
+
         if !filter.serviceName.isEmpty {
             let service = KVKey.folded(filter.serviceName)
             found = found.filter { Self.serviceNames(of: $0, release).contains { KVKey.folded($0) == service } }
         }
+
         return found.filter { !filter.isGlobalOnly || !$0.isLocal }.map(named)
     }
 
@@ -132,8 +158,13 @@ struct ACLTables: ACLSource, BinaryRecord {
         io(&bootstrapIndex, &serverManagementToken)
     }
 
-    func policy(withID id: String) -> ACLPolicy? { policies[other: .uuid(id)] }
-    func role(withID id: String) -> ACLRole? { roles[other: .uuid(id)] }
+    func policy(withID id: String) -> ACLPolicy? {
+        policies[other: .uuid(id)]
+    }
+
+    func role(withID id: String) -> ACLRole? {
+        roles[other: .uuid(id)]
+    }
 }
 
 /// A record of an ACL table (`consul agent/consul/state/acl_schema.go`).
@@ -143,15 +174,22 @@ protocol ACLRecord: Keyed {
     var indexes: RaftIndexes { get set }
 }
 
-extension ACLRecord { var otherKeys: [KVKey] { [otherKey] } }
+extension ACLRecord {
+    var otherKeys: [KVKey] { [otherKey] }
+}
 
 extension RecordTable where Record: ACLRecord {
     /// Adds a record or replaces the one with the same ID. Returns the stored record, with its indexes.
-    @discardableResult mutating func insert(_ record: Record, index: UInt64) -> Record {
+    @discardableResult
+    mutating func insert(_ record: Record, index: UInt64) -> Record {
         var record = record
         let old = self[other: record.otherKey]
+
         // The record was renamed.
-        if let old, old.key != record.key { remove(old.key, index: index) }
+        if let old, old.key != record.key {
+            remove(old.key, index: index)
+        }
+
         record.indexes = RaftIndexes(create: old?.indexes.create ?? index, modify: index)
         restore(record)
         move(to: index)
@@ -186,10 +224,14 @@ extension ACLAuthMethod: ACLRecord {
 }
 
 extension KVKey {
-    static func folded(_ name: String) -> KVKey { KVKey(name.lowercased()) }
+    static func folded(_ name: String) -> KVKey {
+        KVKey(name.lowercased())
+    }
 
     /// Returns the bytes of a UUID, or those of the text if it is no UUID.
-    static func uuid(_ id: String) -> KVKey { KVKey((try? UUIDText.tableKey(id)) ?? Array(id.utf8)) }
+    static func uuid(_ id: String) -> KVKey {
+        KVKey((try? UUIDText.tableKey(id)) ?? Array(id.utf8))
+    }
 }
 
 /// A source of policies and roles: a server's tables or a client agent's cache.
@@ -213,7 +255,11 @@ extension ACLToken {
         return all.filter { $0.holds(in: datacenter) }
     }
 
-    func authorizer(from source: some ACLSource, in datacenter: String, fallback: Authorizer.Fallback) -> Authorizer {
+    func authorizer(
+        from source: some ACLSource,
+        in datacenter: String,
+        fallback: Authorizer.Fallback
+    ) -> Authorizer {
         // Rules are parsed before they are stored, so none are lost here.
         let rules = policies(from: source, in: datacenter).compactMap { try? ACLRules(parsing: $0.rules) }
         return Authorizer(accessorID: accessorID, rules: CompiledACLRules(rules), fallback: fallback)

@@ -9,7 +9,9 @@ final class Authorizer: Sendable {
         case manage
 
         /// Converts a configuration's default policy.
-        init(policy: String) { self = policy == "allow" ? .allow : .deny }
+        init(policy: String) {
+            self = policy == "allow" ? .allow : .deny
+        }
     }
 
     let accessorID: String
@@ -24,7 +26,10 @@ final class Authorizer: Sendable {
     static let anonymousID = "00000000-0000-0000-0000-000000000002"
 
     init(
-        accessorID: String, rules: CompiledACLRules? = nil, fallback: Fallback, isUnrestricted: Bool = false,
+        accessorID: String,
+        rules: CompiledACLRules? = nil,
+        fallback: Fallback,
+        isUnrestricted: Bool = false,
         isBlind: Bool = false
     ) {
         self.accessorID = accessorID
@@ -47,7 +52,10 @@ final class Authorizer: Sendable {
     }
 
     func allows(_ access: ACLAccess, _ resource: ACLResource) -> Bool {
-        if isBlind, access != .write, Self.hiddenKinds.contains(resource.kind) { return false }
+        if isBlind, access != .write, Self.hiddenKinds.contains(resource.kind) {
+            return false
+        }
+
         return switch rules?.decision(access, resource) ?? .undecided {
         case .allow: true
         case .deny: false
@@ -77,8 +85,14 @@ final class Authorizer: Sendable {
         let isAnonymous = accessorID == Self.anonymousID
         var text = "Permission denied: " + (isAnonymous ? "anonymous token" : "token with AccessorID '\(accessorID)'")
         text += " lacks permission '\(resource.kind):\(access.rawValue)'"
-        if !resource.name.isEmpty { text += " on \"\(resource.name)\"" }
-        if isAnonymous { text += ". The anonymous token is used implicitly when a request does not specify a token." }
+
+        if !resource.name.isEmpty {
+            text += " on \"\(resource.name)\""
+        }
+        if isAnonymous {
+            text += ". The anonymous token is used implicitly when a request does not specify a token."
+        }
+
         return ConsulError(.forbidden, text)
     }
 
@@ -88,10 +102,14 @@ final class Authorizer: Sendable {
     func vet(_ command: Command, against catalog: Catalog) throws(ConsulError) {
         switch command {
         case .register(let command):
-            if let service = command.service { try vet(service) }
+            if let service = command.service {
+                try vet(service)
+            }
             try vet(command, against: catalog)
-        case .deregister(let command): try vet(command, against: catalog)
-        case .kv(let verb, let pair): try vet(verb, pair.key)
+        case .deregister(let command):
+            try vet(command, against: catalog)
+        case .kv(let verb, let pair):
+            try vet(verb, pair.key)
         case .session, .transaction, .autopilot, .connect, .peering, .acl, .coordinates, .preparedQuery, .federation,
             .configEntry, .intention, .manualVIPs:
             break
@@ -102,10 +120,14 @@ final class Authorizer: Sendable {
     /// because results that the token may not read are removed from the response.
     func vet(_ operation: TransactionOperation, exemptsConsul: Bool = true) throws(ConsulError) {
         switch operation {
-        case .kv(let verb, let pair): try vet(verb, pair.key)
-        case .node("get", _), .service("get", _, _), .check("get", _): break
-        case .node(_, let node): try require(.write, .node(node.name))
-        case .service(_, let service, _): try vet(service, exemptsConsul: exemptsConsul)
+        case .kv(let verb, let pair):
+            try vet(verb, pair.key)
+        case .node("get", _), .service("get", _, _), .check("get", _):
+            break
+        case .node(_, let node):
+            try require(.write, .node(node.name))
+        case .service(_, let service, _):
+            try vet(service, exemptsConsul: exemptsConsul)
         case .check(_, let check):
             try require(.write, check.serviceID.isEmpty ? .node(check.node) : .service(check.serviceName))
         }
@@ -125,7 +147,9 @@ final class Authorizer: Sendable {
     /// represents, because clients find the proxy in its place.
     func vet(_ service: NodeService, exemptsConsul: Bool = true) throws(ConsulError) {
         // Servers register themselves under this name.
-        if !(exemptsConsul && service.name.hasSameBytes(as: "consul")) { try require(.write, .service(service.name)) }
+        if !(exemptsConsul && service.name.hasSameBytes(as: "consul")) {
+            try require(.write, .service(service.name))
+        }
         guard service.kind == .connectProxy else { return }
         try require(.write, .service(service.proxy.destinationServiceName))
     }
@@ -136,50 +160,72 @@ final class Authorizer: Sendable {
     /// - Throws: also Consul's errors for checks that don't belong to the registration.
     func vet(_ command: RegisterCommand, against catalog: Catalog) throws(ConsulError) {
         let node = catalog.node(nameOrID: command.node.name)
-        if node.map(command.changes) ?? true { try require(.write, .node(command.node.name)) }
-        let registered = { (id: String) in
-            node.flatMap { catalog.service(id, onNode: $0.name)?.value.service }.flatMap {
-                $0.id.hasSameBytes(as: id) ? $0 : nil
-            }
+        if node.map(command.changes) ?? true {
+            try require(.write, .node(command.node.name))
         }
+
+        let registered = { (id: String) in
+            node
+                .flatMap { catalog.service(id, onNode: $0.name)?.value.service }
+                .flatMap { $0.id.hasSameBytes(as: id) ? $0 : nil }
+        }
+
         if let service = command.service {
             try require(.write, .service(service.name))
             if let replaced = registered(service.id), !allows(.write, .service(replaced.name)) {
                 throw .permissionDenied
             }
         }
-        for check in command.checks { try vet(check, of: command, besides: registered) }
+
+        for check in command.checks {
+            try vet(check, of: command, besides: registered)
+        }
     }
 
-    private func vet(_ check: HealthCheck, of command: RegisterCommand, besides registered: (String) -> NodeService?)
-        throws(ConsulError)
-    {
+    private func vet(
+        _ check: HealthCheck,
+        of command: RegisterCommand,
+        besides registered: (String) -> NodeService?
+    ) throws(ConsulError) {
         let node = command.node.name
         guard check.node.isSameName(as: node) else {
             throw .internal(
-                "Node '\(check.node)' for check '\(check.id)' doesn't match register request node '\(node)'")
+                "Node '\(check.node)' for check '\(check.id)' doesn't match register request node '\(node)'"
+            )
         }
-        if check.serviceID.isEmpty { return try require(.write, .node(node)) }
-        if command.service?.id.hasSameBytes(as: check.serviceID) == true { return }
+
+        if check.serviceID.isEmpty {
+            return try require(.write, .node(node))
+        }
+        if command.service?.id.hasSameBytes(as: check.serviceID) == true {
+            return
+        }
+
         guard let other = registered(check.serviceID) else {
             throw .internal("Unknown service ID '\(check.serviceID)' for check ID '\(check.id)'")
         }
+
         try require(.write, .service(other.name))
     }
 
     /// Vets a deregistration (`vetDeregisterWithACL`). Write access to the node is enough to remove anything from it.
     func vet(_ command: DeregisterCommand, against catalog: Catalog) throws(ConsulError) {
-        if allows(.write, .node(command.node)) { return }
+        if allows(.write, .node(command.node)) {
+            return
+        }
+
         if !command.serviceID.isEmpty {
             guard let service = catalog.service(command.serviceID, onNode: command.node)?.value.service else {
                 throw .internal("Unknown service ID '\(command.serviceID)'")
             }
             return try require(.write, .service(service.name))
         }
+
         guard !command.checkID.isEmpty else { throw denial(.write, .node(command.node)) }
         guard let check = catalog.check(command.checkID, onNode: command.node)?.value else {
             throw .internal("Unknown check ID '\(command.checkID)'")
         }
+
         try require(.write, check.serviceID.isEmpty ? .node(command.node) : .service(check.serviceName))
     }
 }
@@ -210,9 +256,13 @@ final class AuthorizerCache {
     }
 
     func keep(_ authorizer: Authorizer, for token: ACLToken) {
-        if entries.count >= Self.capacity { entries.removeAll() }
+        if entries.count >= Self.capacity {
+            entries.removeAll()
+        }
         entries[token.key] = Entry(authorizer: authorizer, token: token)
     }
 
-    func forgetAll() { entries.removeAll() }
+    func forgetAll() {
+        entries.removeAll()
+    }
 }

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: MIT
 
 /// An element that is removed from lists if the token may not read it (`consul agent/structs/aclfilter`).
-protocol Guarded { func isVisible(to authorizer: Authorizer) -> Bool }
+protocol Guarded {
+    func isVisible(to authorizer: Authorizer) -> Bool
+}
 
 /// The elements of a list that a token may read.
 struct Visible<Element> {
@@ -11,12 +13,16 @@ struct Visible<Element> {
 }
 
 extension Visible {
-    init(_ seen: [Element], of all: [Element]) { self.init(elements: seen, hidesSome: seen.count < all.count) }
+    init(_ seen: [Element], of all: [Element]) {
+        self.init(elements: seen, hidesSome: seen.count < all.count)
+    }
 
     /// Removes the elements that the token may not read, and those that the request's filter leaves out. Newer releases
     /// apply the filter last, so hidden elements count whatever it says.
     init(
-        _ all: [Element], _ release: ConsulRelease, filtered filter: ([Element]) -> [Element],
+        _ all: [Element],
+        _ release: ConsulRelease,
+        filtered filter: ([Element]) -> [Element],
         readable: ([Element]) -> Visible
     ) {
         if release.has(.filterAfterACL) {
@@ -30,7 +36,9 @@ extension Visible {
 
 extension Authorizer {
     func visible<Element: Guarded>(_ all: [Element]) -> Visible<Element> {
-        if isUnrestricted { return Visible(elements: all, hidesSome: false) }
+        if isUnrestricted {
+            return Visible(elements: all, hidesSome: false)
+        }
         return Visible(all.filter { $0.isVisible(to: self) }, of: all)
     }
 
@@ -45,11 +53,15 @@ extension Authorizer {
     }
 
     /// Imported objects can be read by tokens that may write any service, or read all objects of that kind.
-    private func allowsReadingImports(or all: ACLResource) -> Bool { allows(.write, .anyService) || allows(.read, all) }
+    private func allowsReadingImports(or all: ACLResource) -> Bool {
+        allows(.write, .anyService) || allows(.read, all)
+    }
 }
 
 extension Node: Guarded {
-    func isVisible(to authorizer: Authorizer) -> Bool { authorizer.mayRead(node: name, ofPeer: peerName) }
+    func isVisible(to authorizer: Authorizer) -> Bool {
+        authorizer.mayRead(node: name, ofPeer: peerName)
+    }
 }
 
 extension HealthCheck: Guarded {
@@ -77,7 +89,9 @@ extension InstanceHealth: Guarded {
 
 /// For services on a node that the token may read.
 extension NodeService: Guarded {
-    func isVisible(to authorizer: Authorizer) -> Bool { authorizer.mayRead(service: name, ofPeer: peerName) }
+    func isVisible(to authorizer: Authorizer) -> Bool {
+        authorizer.mayRead(service: name, ofPeer: peerName)
+    }
 }
 
 /// An instance in the list of all service names.
@@ -93,37 +107,55 @@ struct ListedService: Guarded {
 }
 
 extension Stored: Guarded where Value: Guarded {
-    func isVisible(to authorizer: Authorizer) -> Bool { value.isVisible(to: authorizer) }
+    func isVisible(to authorizer: Authorizer) -> Bool {
+        value.isVisible(to: authorizer)
+    }
 }
 
-extension KVPair: Guarded { func isVisible(to authorizer: Authorizer) -> Bool { authorizer.allows(.read, .key(key)) } }
+extension KVPair: Guarded {
+    func isVisible(to authorizer: Authorizer) -> Bool {
+        authorizer.allows(.read, .key(key))
+    }
+}
 
 extension Session: Guarded {
-    func isVisible(to authorizer: Authorizer) -> Bool { authorizer.allows(.read, .session(node)) }
+    func isVisible(to authorizer: Authorizer) -> Bool {
+        authorizer.allows(.read, .session(node))
+    }
 }
 
 extension NodeCoordinate: Guarded {
-    func isVisible(to authorizer: Authorizer) -> Bool { authorizer.allows(.read, .node(node)) }
+    func isVisible(to authorizer: Authorizer) -> Bool {
+        authorizer.allows(.read, .node(node))
+    }
 }
 
 extension UserEvent: Guarded {
-    func isVisible(to authorizer: Authorizer) -> Bool { authorizer.allows(.read, .event(name)) }
+    func isVisible(to authorizer: Authorizer) -> Bool {
+        authorizer.allows(.read, .event(name))
+    }
 }
 
 /// The results of a transaction (`consul agent/consul/filter.go txnResultsFilter`).
 extension TransactionResult.Item: Guarded {
     func isVisible(to authorizer: Authorizer) -> Bool {
         switch self {
-        case .kv(let pair): pair.isVisible(to: authorizer)
-        case .node(let node): node.isVisible(to: authorizer)
-        case .service(let service): authorizer.allows(.read, .service(service.name))
+        case .kv(let pair):
+            pair.isVisible(to: authorizer)
+        case .node(let node):
+            node.isVisible(to: authorizer)
+        case .service(let service):
+            authorizer.allows(.read, .service(service.name))
         case .check(let check):
             check.serviceName.isEmpty
-                ? authorizer.allows(.read, .node(check.node)) : authorizer.allows(.read, .service(check.serviceName))
+                ? authorizer.allows(.read, .node(check.node))
+                : authorizer.allows(.read, .service(check.serviceName))
         }
     }
 }
 
 extension AgentServiceView: Guarded {
-    func isVisible(to authorizer: Authorizer) -> Bool { authorizer.allows(.read, .service(service.name)) }
+    func isVisible(to authorizer: Authorizer) -> Bool {
+        authorizer.allows(.read, .service(service.name))
+    }
 }

@@ -5,6 +5,7 @@ extension StateStore {
     func apply(_ command: ACLCommand, index: UInt64) -> CommandResult {
         let before = acl
         authorizers.forgetAll()
+
         do throws(StateRefusal) {
             try carryOut(command, index: index)
             return .done
@@ -16,7 +17,10 @@ extension StateStore {
     }
 
     private func carryOut(_ command: ACLCommand, index: UInt64) throws(StateRefusal) {
-        if let secret = command.serverManagementToken { acl.serverManagementToken = secret }
+        if let secret = command.serverManagementToken {
+            acl.serverManagementToken = secret
+        }
+
         for token in command.tokens {
             if let resetIndex = command.resetIndex {
                 try bootstrap(token, resetIndex: resetIndex, index: index)
@@ -24,13 +28,24 @@ extension StateStore {
                 try set(token, command.options, index: index)
             }
         }
-        for policy in command.policies { try set(policy, index: index) }
-        for role in command.roles { try set(role, command.options, index: index) }
-        for rule in command.bindingRules { try set(rule, index: index) }
+
+        for policy in command.policies {
+            try set(policy, index: index)
+        }
+
+        for role in command.roles {
+            try set(role, command.options, index: index)
+        }
+
+        for rule in command.bindingRules {
+            try set(rule, index: index)
+        }
+
         for method in command.authMethods {
             acl.authMethods.insert(method, index: index)
             touch(.aclAuthMethods, method.key)
         }
+
         for id in command.deleted {
             switch command.kind {
             case .token: try deleteToken(id, index: index)
@@ -52,51 +67,82 @@ extension StateStore {
     private func bootstrap(_ token: ACLToken, resetIndex: UInt64, index: UInt64) throws(StateRefusal) {
         if let bootstrapped = acl.bootstrapIndex {
             guard resetIndex != 0 else { throw StateRefusal("ACL bootstrap no longer allowed") }
-            guard resetIndex == bootstrapped else { throw StateRefusal("Invalid ACL bootstrap reset index") }
+            guard resetIndex == bootstrapped else {
+                throw StateRefusal("Invalid ACL bootstrap reset index")
+            }
         }
-        do throws(StateRefusal) { try set(token, ACLCommand.Options(), index: index) } catch {
+
+        do throws(StateRefusal) {
+            try set(token, ACLCommand.Options(), index: index)
+        } catch {
             throw StateRefusal("failed inserting bootstrap token: \(error.message)")
         }
+
         acl.bootstrapIndex = index
     }
 
-    private func set(_ token: ACLToken, _ options: ACLCommand.Options, index: UInt64) throws(StateRefusal) {
+    private func set(
+        _ token: ACLToken,
+        _ options: ACLCommand.Options,
+        index: UInt64
+    ) throws(StateRefusal) {
         guard !token.secretID.isEmpty else { throw StateRefusal("Missing ACL Token SecretID") }
         guard !token.accessorID.isEmpty else { throw StateRefusal("Missing ACL Token AccessorID") }
-        if options.isReplication && token.isLocal { throw StateRefusal("Cannot replicate local tokens") }
+
+        if options.isReplication && token.isLocal {
+            throw StateRefusal("Cannot replicate local tokens")
+        }
+
         let policies = try count(token.policies, in: acl.policies, "policy", options)
         let roles = try count(token.roles, in: acl.roles, "role", options)
-        if !token.authMethod.isEmpty, !options.isReplication, acl.authMethod(named: token.authMethod) == nil {
+        if !token.authMethod.isEmpty,
+            !options.isReplication,
+            acl.authMethod(named: token.authMethod) == nil
+        {
             throw StateRefusal("No such auth method with Name: \(token.authMethod)")
         }
-        if options.prohibitsUnprivileged, policies == 0, roles == 0, token.serviceIdentities.isEmpty,
-            token.nodeIdentities.isEmpty, token.templatedPolicies.isEmpty
+
+        if options.prohibitsUnprivileged,
+            policies == 0,
+            roles == 0,
+            token.serviceIdentities.isEmpty,
+            token.nodeIdentities.isEmpty,
+            token.templatedPolicies.isEmpty
         {
             throw .tokenWithoutPrivileges
         }
+
         if let original = acl.tokens[other: token.otherKey], original.secretID != token.secretID {
             throw StateRefusal("The ACL Token SecretID field is immutable")
         }
+
         let stored = acl.tokens.insert(token.hash == nil ? token.hashed : token, index: index)
         touch(.aclTokens, stored.key)
     }
 
     /// Counts the links that lead to an existing record. Throws if one doesn't, unless the options allow that.
     private func count<Record: ACLRecord>(
-        _ links: [ACLLink], in table: RecordTable<Record>, _ kind: String, _ options: ACLCommand.Options
+        _ links: [ACLLink],
+        in table: RecordTable<Record>,
+        _ kind: String,
+        _ options: ACLCommand.Options
     ) throws(StateRefusal) -> Int {
         var valid = 0
         for link in links {
             let key: KVKey
-            do throws(ConsulError) { key = try ACLTables.key(link.id, of: kind) } catch {
+            do throws(ConsulError) {
+                key = try ACLTables.key(link.id, of: kind)
+            } catch {
                 throw StateRefusal(error.message)
             }
+
             if table[other: key] != nil {
                 valid += 1
             } else if !options.allowsMissingLinks {
                 throw StateRefusal("No such \(kind) with ID: \(link.id)")
             }
         }
+
         return valid
     }
 
@@ -118,6 +164,7 @@ extension StateStore {
     private func set(_ policy: ACLPolicy, index: UInt64) throws(StateRefusal) {
         guard !policy.id.isEmpty else { throw StateRefusal("Missing ACL Policy ID") }
         guard !policy.name.isEmpty else { throw StateRefusal("Missing ACL Policy Name") }
+
         if let name = ACLPolicy.builtinName(policy.id), acl.policies[other: policy.otherKey] != nil {
             let builtin = ACLPolicy.builtin.first { $0.id == policy.id }
             guard policy.rules == builtin?.rules else {
@@ -127,9 +174,11 @@ extension StateStore {
                 throw StateRefusal("Changing the Datacenters of the builtin \(name) policy is not permitted")
             }
         }
+
         if let other = acl.policy(named: policy.name), other.otherKey != policy.otherKey {
             throw StateRefusal("A policy with name \(GoQuote.quote(policy.name)) already exists")
         }
+
         let stored = acl.policies.insert(policy, index: index)
         touch(.aclPolicies, stored.otherKey)
     }
@@ -146,9 +195,11 @@ extension StateStore {
     private func set(_ role: ACLRole, _ options: ACLCommand.Options, index: UInt64) throws(StateRefusal) {
         guard !role.id.isEmpty else { throw StateRefusal("Missing ACL Role ID") }
         guard !role.name.isEmpty else { throw StateRefusal("Missing ACL Role Name") }
+
         if let other = acl.roles[role.key], other.otherKey != role.otherKey {
             throw StateRefusal("A role with name \(GoQuote.quote(role.name)) already exists")
         }
+
         _ = try count(role.policies, in: acl.policies, "policy", options)
         let stored = acl.roles.insert(role, index: index)
         touch(.aclRoles, stored.otherKey)
@@ -171,15 +222,21 @@ extension StateStore {
     }
 
     private func deleteBindingRule(_ key: KVKey, index: UInt64) {
-        if acl.bindingRules.remove(key, index: index) != nil { touch(.aclBindingRules, key) }
+        if acl.bindingRules.remove(key, index: index) != nil {
+            touch(.aclBindingRules, key)
+        }
     }
 
     /// Deletes an auth method with its binding rules and tokens. Tokens are only deleted if their locality is that of
     /// the method.
     private func deleteAuthMethod(_ name: String, index: UInt64) {
         guard let method = acl.authMethods.remove(.folded(name), index: index) else { return }
+
         touch(.aclAuthMethods, method.key)
-        for rule in acl.bindingRules(ofMethod: method.name) { deleteBindingRule(rule.key, index: index) }
+        for rule in acl.bindingRules(ofMethod: method.name) {
+            deleteBindingRule(rule.key, index: index)
+        }
+
         let isGlobal = method.tokenLocality == "global"
         for token in acl.tokens.all where KVKey.folded(token.authMethod) == method.key && token.isLocal != isGlobal {
             remove(token, index: index)
@@ -187,4 +244,6 @@ extension StateStore {
     }
 }
 
-extension StateRefusal { static let tokenWithoutPrivileges = StateRefusal("Token has no privileges") }
+extension StateRefusal {
+    static let tokenWithoutPrivileges = StateRefusal("Token has no privileges")
+}

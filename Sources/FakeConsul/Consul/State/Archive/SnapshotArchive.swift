@@ -8,7 +8,9 @@ package struct SnapshotArchive: Equatable, Sendable {
     package var state: [UInt8]
 
     /// The limit on an archive's decompressed size. Real state compresses to about a tenth, a zip bomb to a thousandth.
-    private static func decompressedLimit(ofSize size: Int) -> Int { min(1 << 30, max(256 << 20, 200 * size)) }
+    private static func decompressedLimit(ofSize size: Int) -> Int {
+        min(1 << 30, max(256 << 20, 200 * size))
+    }
 
     // MARK: Writing
 
@@ -22,7 +24,9 @@ package struct SnapshotArchive: Equatable, Sendable {
         metadata.write(to: &json)
         json.newline()
         let meta = json.bytes
-        let sums = [("meta.json", meta), ("state.bin", state)].map { "\(Hex.encode(SHA256.hash($1)))  \($0)\n" }
+        let sums = [("meta.json", meta), ("state.bin", state)].map {
+            "\(Hex.encode(SHA256.hash($1)))  \($0)\n"
+        }
         var tar = TarWriter()
         tar.add(name: "meta.json", content: meta, modified: modified)
         tar.add(name: "state.bin", content: state, modified: modified)
@@ -36,8 +40,16 @@ package struct SnapshotArchive: Equatable, Sendable {
     package static func read(_ file: [UInt8]) throws(FormatError) -> SnapshotArchive {
         var reader = TarReader(try decompressArchive(file))
         let archive: SnapshotArchive
-        do { archive = try read(&reader) } catch { throw FormatError("failed to read snapshot file: " + error.message) }
-        if reader.unreadCount > 0 { throw FormatError("\(reader.unreadCount) unread uncompressed bytes remain") }
+        do {
+            archive = try read(&reader)
+        } catch {
+            throw FormatError("failed to read snapshot file: " + error.message)
+        }
+
+        if reader.unreadCount > 0 {
+            throw FormatError("\(reader.unreadCount) unread uncompressed bytes remain")
+        }
+
         return archive
     }
 
@@ -69,13 +81,17 @@ package struct SnapshotArchive: Equatable, Sendable {
         mutating func look(at output: [UInt8]) throws(FormatError) -> Int? {
             while !isOver && header + TarFile.blockSize <= output.count {
                 if let next = TarReader.nextHeader(after: header, in: output) {
-                    guard next <= limit else { throw FormatError("decompressed data exceeds \(limit) bytes") }
+                    guard next <= limit else {
+                        throw FormatError("decompressed data exceeds \(limit) bytes")
+                    }
                     header = next
                 } else {
                     isOver = true
                 }
             }
+
             guard isOver else { return header + TarFile.blockSize }
+
             let end = header + 2 * TarFile.blockSize + Self.restLimit
             return output.count < end ? end : nil
         }
@@ -89,24 +105,38 @@ package struct SnapshotArchive: Equatable, Sendable {
             }
             files[file.name, default: []] += file.content
         }
+
         var metadata: SnapshotMetadata?
         if let meta = files["meta.json"] {
-            do { metadata = try SnapshotMetadata(json: meta) } catch {
+            do {
+                metadata = try SnapshotMetadata(json: meta)
+            } catch {
                 throw FormatError("failed to decode snapshot metadata: " + error.message)
             }
         }
-        do { try verify(files) } catch { throw FormatError("failed checking integrity of snapshot: " + error.message) }
+
+        do {
+            try verify(files)
+        } catch {
+            throw FormatError("failed checking integrity of snapshot: " + error.message)
+        }
+
         guard let metadata, let state = files["state.bin"] else {
             throw FormatError("failed checking integrity of snapshot: file missing")
         }
         guard metadata.size == state.count else {
             throw FormatError("failed to write snapshot, size didn't match (\(state.count) != \(metadata.size))")
         }
+
         return SnapshotArchive(metadata: metadata, state: state)
     }
 
     private static func next(_ reader: inout TarReader) throws(FormatError) -> TarFile? {
-        do { return try reader.next() } catch { throw FormatError("failed reading snapshot: " + error.message) }
+        do {
+            return try reader.next()
+        } catch {
+            throw FormatError("failed reading snapshot: " + error.message)
+        }
     }
 
     /// Checks that the SHA-256 sums are correct and that none is missing.
@@ -118,6 +148,7 @@ package struct SnapshotArchive: Equatable, Sendable {
             guard parts.count == 2, let sum = try? Hex.decode(String(parts[0])) else {
                 throw FormatError("input does not match format")
             }
+
             let name = String(parts[1])
             guard name == "meta.json" || name == "state.bin" else {
                 throw FormatError("list missing hash for \(GoQuote.quote(name))")
@@ -125,8 +156,10 @@ package struct SnapshotArchive: Equatable, Sendable {
             guard SHA256.hash(files[name] ?? []) == sum else {
                 throw FormatError("hash check failed for \(GoQuote.quote(name))")
             }
+
             seen.insert(name)
         }
+
         for name in ["meta.json", "state.bin"] where !seen.contains(name) {
             throw FormatError("file missing for \(GoQuote.quote(name))")
         }
@@ -168,6 +201,7 @@ package struct SnapshotMetadata: JSONWritable, Equatable, Sendable {
                     }
                 }
             }
+
             json.member("ConfigurationIndex", configurationIndex)
             json.member("Size", size)
         }
@@ -201,10 +235,18 @@ extension SnapshotMetadata {
             metadata.configurationIndex = object.uint64("ConfigurationIndex")
             metadata.size = object.int("Size", type: "int64")
             metadata.servers = (document["Configuration"]?.list("Servers") ?? []).map {
-                Server(suffrage: Int($0.text("Suffrage")) ?? 0, id: $0.text("ID"), address: $0.text("Address"))
+                Server(
+                    suffrage: Int($0.text("Suffrage")) ?? 0,
+                    id: $0.text("ID"),
+                    address: $0.text("Address")
+                )
             }
+
             return metadata
         }
-        guard (0...Self.version).contains(version) else { throw FormatError("unsupported snapshot version \(version)") }
+
+        guard (0...Self.version).contains(version) else {
+            throw FormatError("unsupported snapshot version \(version)")
+        }
     }
 }

@@ -44,7 +44,9 @@ struct StateRecordWriter {
     var bytes: [UInt8] { writer.bytes }
 
     /// - Parameter lastIndex: the highest index of any table.
-    init(lastIndex: UInt64) { writer.value(.record(["LastIndex": .uint(lastIndex)])) }
+    init(lastIndex: UInt64) {
+        writer.value(.record(["LastIndex": .uint(lastIndex)]))
+    }
 
     mutating func add(_ kind: StateRecord.Kind, _ value: MessagePack) {
         writer.byte(kind.rawValue)
@@ -53,7 +55,9 @@ struct StateRecordWriter {
 
     /// Adds an entry to the table `index`, unless the index is 0.
     mutating func index(_ name: String, _ index: UInt64) {
-        if index > 0 { add(.index, .record(["Key": .text(name), "Value": .uint(index)])) }
+        if index > 0 {
+            add(.index, .record(["Key": .text(name), "Value": .uint(index)]))
+        }
     }
 }
 
@@ -98,7 +102,9 @@ struct RecordFields {
         }
     }
 
-    func text(_ name: String) throws(FormatError) -> String { String(decoding: try bytes(name), as: UTF8.self) }
+    func text(_ name: String) throws(FormatError) -> String {
+        String(decoding: try bytes(name), as: UTF8.self)
+    }
 
     func uint(_ name: String) throws(FormatError) -> UInt64 {
         switch self[name] {
@@ -120,13 +126,15 @@ struct RecordFields {
 
     func texts(_ name: String) throws(FormatError) -> [String]? {
         switch self[name] {
-        case .null: return nil
+        case .null:
+            return nil
         case .array(let elements):
             return try elements.map { (element) throws(FormatError) in
                 guard case .bytes(let bytes) = element else { throw Self.mismatch(name) }
                 return String(decoding: bytes, as: UTF8.self)
             }
-        default: throw Self.mismatch(name)
+        default:
+            throw Self.mismatch(name)
         }
     }
 

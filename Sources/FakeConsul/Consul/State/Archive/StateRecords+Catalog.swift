@@ -6,25 +6,39 @@ extension Catalog {
         for (_, node) in nodes {
             let node = node.value
             records.add(.registration, Self.registration(of: node))
+
             for (_, record) in services.entries(withPrefix: CatalogKey.of(node.name)) {
                 let service = record.value.service.record
                 records.add(.registration, Self.registration(of: node, service: service))
             }
+
             for (_, check) in checks.entries(withPrefix: CatalogKey.of(node.name)) {
                 records.add(.registration, Self.registration(of: node, check: check.value.record))
             }
         }
     }
 
-    private static func registration(of node: Node, service: MessagePack = .null, check: MessagePack = .null)
-        -> MessagePack
-    {
+    private static func registration(
+        of node: Node,
+        service: MessagePack = .null,
+        check: MessagePack = .null
+    ) -> MessagePack {
         .record([
-            "Address": .text(node.address), "Check": check, "Checks": .null, "CreateIndex": .uint(node.indexes.create),
-            "Datacenter": .text(node.datacenter), "ID": .text(node.id), "Locality": node.locality?.record ?? .null,
-            "ModifyIndex": .uint(node.indexes.modify), "Node": .text(node.name), "NodeMeta": .texts(node.meta),
-            "PeerName": .text(node.peerName), "Service": service, "SkipNodeUpdate": .bool(false),
-            "TaggedAddresses": .texts(node.taggedAddresses), "Token": .text(""),
+            "Address": .text(node.address),
+            "Check": check,
+            "Checks": .null,
+            "CreateIndex": .uint(node.indexes.create),
+            "Datacenter": .text(node.datacenter),
+            "ID": .text(node.id),
+            "Locality": node.locality?.record ?? .null,
+            "ModifyIndex": .uint(node.indexes.modify),
+            "Node": .text(node.name),
+            "NodeMeta": .texts(node.meta),
+            "PeerName": .text(node.peerName),
+            "Service": service,
+            "SkipNodeUpdate": .bool(false),
+            "TaggedAddresses": .texts(node.taggedAddresses),
+            "Token": .text(""),
         ])
     }
 
@@ -32,25 +46,37 @@ extension Catalog {
         let fields = try RecordFields(record)
         let node = try Node(registration: fields)
         put(node)
+
         if fields["Service"] != .null {
             var service = try NodeService(record: fields["Service"])
             service.peerName = node.peerName
-            guard !service.id.isEmpty else { throw FormatError("failed inserting service: Must provide service ID") }
+            guard !service.id.isEmpty else {
+                throw FormatError("failed inserting service: Must provide service ID")
+            }
+
             put(ServiceRecord(node: node.name, service: service))
             // Imported services are not among the names by kind.
-            if node.peerName.isEmpty { noteNames(of: service, index: service.indexes.modify) }
+            if node.peerName.isEmpty {
+                noteNames(of: service, index: service.indexes.modify)
+            }
         }
-        if fields["Check"] != .null { try take(HealthCheck(record: fields["Check"]), on: node) }
+
+        if fields["Check"] != .null {
+            try take(HealthCheck(record: fields["Check"]), on: node)
+        }
     }
 
     private mutating func take(_ check: HealthCheck, on node: Node) throws(FormatError) {
         var check = check
         check.node = node.name
         check.peerName = node.peerName
-        guard !check.id.isEmpty else { throw FormatError("failed inserting check: Must provide check ID") }
+        guard !check.id.isEmpty else {
+            throw FormatError("failed inserting check: Must provide check ID")
+        }
         guard check.serviceID.isEmpty || service(check.serviceID, onNode: node.name) != nil else {
             throw FormatError("failed inserting check: Missing service registration")
         }
+
         put(check)
     }
 }
@@ -59,22 +85,27 @@ extension Node {
     fileprivate init(registration fields: RecordFields) throws(FormatError) {
         self.init(name: try fields.text("Node"))
         guard !name.isEmpty else { throw FormatError("failed inserting node: Must provide node name") }
+
         id = try fields.text("ID")
         address = try fields.text("Address")
         datacenter = try fields.text("Datacenter")
         peerName = try fields.text("PeerName").lowercased()
         taggedAddresses = try fields.map("TaggedAddresses")
         meta = try fields.map("NodeMeta")
+
         if fields["Locality"] != .null {
             let locality = try RecordFields(fields["Locality"])
             self.locality = Locality(region: try locality.text("Region"), zone: try locality.text("Zone"))
         }
+
         indexes = try fields.indexes()
     }
 }
 
 extension MessagePack {
-    static func texts(_ list: [String]?) -> MessagePack { list.map { .array($0.map(MessagePack.text)) } ?? .null }
+    static func texts(_ list: [String]?) -> MessagePack {
+        list.map { .array($0.map(MessagePack.text)) } ?? .null
+    }
 
     static func texts(_ map: StringMap?) -> MessagePack {
         map.map { .map($0.pairs.map { MapEntry(name: $0.key, value: .text($0.value)) }) } ?? .null
@@ -94,11 +125,13 @@ extension RecordFields {
     func map(_ name: String) throws(FormatError) -> StringMap? {
         guard self[name] != .null else { return nil }
         guard case .map(let members) = self[name] else { throw Self.mismatch(name) }
+
         return StringMap(
             try members.map { (member) throws(FormatError) in
                 guard case .bytes(let bytes) = member.value else { throw Self.mismatch(name) }
                 return (member.name, String(decoding: bytes, as: UTF8.self))
-            })
+            }
+        )
     }
 
     func indexes() throws(FormatError) -> RaftIndexes {
@@ -114,5 +147,7 @@ extension RecordFields {
 
 extension Substring {
     /// Returns the text after a prefix, or nil if the text doesn't start with it.
-    func behind(_ prefix: String) -> String? { hasPrefix(prefix) ? String(dropFirst(prefix.count)) : nil }
+    func behind(_ prefix: String) -> String? {
+        hasPrefix(prefix) ? String(dropFirst(prefix.count)) : nil
+    }
 }

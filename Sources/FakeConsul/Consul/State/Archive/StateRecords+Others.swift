@@ -3,8 +3,12 @@
 extension KVPair {
     var record: MessagePack {
         .record([
-            "CreateIndex": .uint(createIndex), "Flags": .uint(flags), "Key": .bytes(key.bytes),
-            "LockIndex": .uint(lockIndex), "ModifyIndex": .uint(modifyIndex), "Session": .text(session),
+            "CreateIndex": .uint(createIndex),
+            "Flags": .uint(flags),
+            "Key": .bytes(key.bytes),
+            "LockIndex": .uint(lockIndex),
+            "ModifyIndex": .uint(modifyIndex),
+            "Session": .text(session),
             "Value": value.isEmpty ? .null : .bytes(value),
         ])
     }
@@ -26,10 +30,14 @@ extension NodeCoordinate {
         guard case .array(let elements) = record else {
             throw FormatError("msgpack decode error: coordinates that are no list")
         }
+
         var batch: [NodeCoordinate] = []
         for element in elements {
-            if try RecordFields(element)["Coord"] != .null { batch.append(try NodeCoordinate(record: element)) }
+            if try RecordFields(element)["Coord"] != .null {
+                batch.append(try NodeCoordinate(record: element))
+            }
         }
+
         return batch
     }
 }
@@ -40,13 +48,19 @@ extension FederationState {
         .record(["Datacenter": .text(""), "Op": .text("upsert"), "State": record, "Token": .text("")])
     }
 
-    init(request: MessagePack) throws(FormatError) { try self.init(record: RecordFields(request)["State"]) }
+    init(request: MessagePack) throws(FormatError) {
+        try self.init(record: RecordFields(request)["State"])
+    }
 }
 
 extension StoredQuery {
     convenience init(record: MessagePack) throws(FormatError) {
         let query = try PreparedQuery(record: record)
-        do throws(StateRefusal) { try self.init(query) } catch { throw FormatError(error.message) }
+        do throws(StateRefusal) {
+            try self.init(query)
+        } catch {
+            throw FormatError(error.message)
+        }
     }
 }
 
@@ -81,14 +95,22 @@ extension ACLHashed where Self: GoStruct {
 extension CARoot {
     var record: MessagePack {
         .record([
-            "Active": .bool(isActive), "CreateIndex": .uint(createIndex),
-            "ExternalTrustDomain": .text(externalTrustDomain), "ID": .text(id),
-            "IntermediateCerts": .texts(intermediateCerts), "ModifyIndex": .uint(modifyIndex), "Name": .text(name),
-            "NotAfter": .time(seconds: notAfter), "NotBefore": .time(seconds: notBefore),
-            "PrivateKeyBits": .int(Int64(privateKeyBits)), "PrivateKeyType": .text(privateKeyType),
+            "Active": .bool(isActive),
+            "CreateIndex": .uint(createIndex),
+            "ExternalTrustDomain": .text(externalTrustDomain),
+            "ID": .text(id),
+            "IntermediateCerts": .texts(intermediateCerts),
+            "ModifyIndex": .uint(modifyIndex),
+            "Name": .text(name),
+            "NotAfter": .time(seconds: notAfter),
+            "NotBefore": .time(seconds: notBefore),
+            "PrivateKeyBits": .int(Int64(privateKeyBits)),
+            "PrivateKeyType": .text(privateKeyType),
             "RootCert": .text(rootCert),
             "RotatedOutAt": rotatedOutAt.map { .time(nanoseconds: $0.nanoseconds) } ?? .bytes(GoTime.zero),
-            "SerialNumber": .uint(serialNumber), "SigningCert": .text(""), "SigningKey": .text(""),
+            "SerialNumber": .uint(serialNumber),
+            "SigningCert": .text(""),
+            "SigningKey": .text(""),
             "SigningKeyID": .text(signingKeyID),
         ])
     }
@@ -127,7 +149,9 @@ extension CAConfiguration {
 }
 
 extension MessagePack {
-    static func time(nanoseconds: Int64) -> MessagePack { .bytes(GoTime.bytes(nanoseconds: nanoseconds)) }
+    static func time(nanoseconds: Int64) -> MessagePack {
+        .bytes(GoTime.bytes(nanoseconds: nanoseconds))
+    }
 
     fileprivate static func time(seconds: Int64) -> MessagePack {
         time(nanoseconds: seconds.multipliedReportingOverflow(by: 1_000_000_000).partialValue)
@@ -153,13 +177,18 @@ extension ArchivedMessage {
         case .null: self.init()
         default: throw FormatError("msgpack decode error: a message that is no bytes")
         }
-        if let missing { throw FormatError("failed restoring \(missing)") }
+
+        if let missing {
+            throw FormatError("failed restoring \(missing)")
+        }
     }
 }
 
 extension Peering: ArchivedMessage {
     var missing: String? {
-        if id.isEmpty { return "peering: object missing primary index" }
+        if id.isEmpty {
+            return "peering: object missing primary index"
+        }
         return name.isEmpty ? "peering: missing value for index 'name'" : nil
     }
 }

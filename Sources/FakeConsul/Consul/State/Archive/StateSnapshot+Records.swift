@@ -6,7 +6,9 @@ extension StateSnapshot {
     /// The content of `state.bin`.
     var records: [UInt8] {
         var records = StateRecordWriter(lastIndex: appliedIndex)
-        for section in StateSection.all { section.write(self, &records) }
+        for section in StateSection.all {
+            section.write(self, &records)
+        }
         return records.bytes
     }
 
@@ -27,8 +29,12 @@ extension StateSnapshot {
                 try StateSection.byKind[record.kind]?.read(&self, record.value)
             }
         }
+
         deriveMesh()
-        for (name, index) in indexes { restoreIndex(name, index) }
+        for (name, index) in indexes {
+            restoreIndex(name, index)
+        }
+
         for case (let name, let index as WritableKeyPath<StateSnapshot, UInt64>) in Self.tableIndexes {
             self[keyPath: index] = max(self[keyPath: index], indexes.last { $0.name == name }?.index ?? 0)
         }
@@ -39,11 +45,17 @@ extension StateSnapshot {
     private mutating func deriveMesh() {
         let store = StateStore(.newest)
         store.restore(self)
+
         for (_, record) in catalog.services {
-            let (node, service) = (record.value.node, record.value.service)
+            let node = record.value.node
+            let service = record.value.service
             store.linkUpstreams(of: service, onNode: node, before: nil, index: service.indexes.modify)
         }
-        for entry in configEntries.all { store.restoreGateways(of: entry) }
+
+        for entry in configEntries.all {
+            store.restoreGateways(of: entry)
+        }
+
         catalog.mesh = store.catalog.mesh
         catalog.kindNames = store.catalog.kindNames
     }
@@ -52,9 +64,14 @@ extension StateSnapshot {
 
     fileprivate func writeIndexes(to records: inout StateRecordWriter) {
         catalog.indexes.write(to: &records)
-        for (peer, catalog) in imported.all { catalog.indexes.write(to: &records, peer: peer) }
+        for (peer, catalog) in imported.all {
+            catalog.indexes.write(to: &records, peer: peer)
+        }
+
         catalog.kindNames.write(to: &records)
-        for (name, index) in Self.tableIndexes { records.index(name, self[keyPath: index]) }
+        for (name, index) in Self.tableIndexes {
+            records.index(name, self[keyPath: index])
+        }
     }
 
     /// Restores an index of a catalog. Its name starts with `peer.~:` for the cluster's own one, and with `peer.NAME:`
@@ -65,23 +82,38 @@ extension StateSnapshot {
             catalog.indexes.take(parts.last ?? "", index)
             return catalog.kindNames.take(parts.last ?? "", index)
         }
-        if !peer.isEmpty { imported.change(peer) { $0.indexes.take(parts[1], index) } }
+
+        if !peer.isEmpty {
+            imported.change(peer) { $0.indexes.take(parts[1], index) }
+        }
     }
 
     /// The entries of Consul's table `index` that stand for whole tables. Those that are derived cannot be written.
     private static var tableIndexes: KeyValuePairs<String, KeyPath<StateSnapshot, UInt64>> {
         [
-            "gateway-services": \.catalog.mesh.gatewayServices.index, "mesh-topology": \.catalog.mesh.topology.index,
-            "service-virtual-ips": \.catalog.mesh.manualVIPs.index, "acl-tokens": \.acl.tokens.index,
-            "acl-policies": \.acl.policies.index, "acl-roles": \.acl.roles.index,
-            "acl-binding-rules": \.acl.bindingRules.index, "acl-auth-methods": \.acl.authMethods.index,
-            "acl-token-bootstrap": \.acl.bootstrapped, "connect-ca-roots": \.connect.rootsIndex,
-            "connect-ca-config": \.connect.configurationIndex, "connect-ca-builtin": \.connect.providerStates.index,
-            "connect-ca-builtin-serial": \.connect.lastSerial, "connect-ca-leaf-certs": \.connect.leafIndex,
-            "peering": \.peerings.index, "peering-trust-bundles": \.peerings.trustBundles.index,
-            "coordinates": \.coordinates.index, "prepared-queries": \.preparedQueries.index,
-            "federation-states": \.federationStates.index, "config-entries": \.configEntries.index,
-            "sessions": \.sessions.index, "kvs": \.kv.pairsIndex, "tombstones": \.kv.tombstonesIndex,
+            "gateway-services": \.catalog.mesh.gatewayServices.index,
+            "mesh-topology": \.catalog.mesh.topology.index,
+            "service-virtual-ips": \.catalog.mesh.manualVIPs.index,
+            "acl-tokens": \.acl.tokens.index,
+            "acl-policies": \.acl.policies.index,
+            "acl-roles": \.acl.roles.index,
+            "acl-binding-rules": \.acl.bindingRules.index,
+            "acl-auth-methods": \.acl.authMethods.index,
+            "acl-token-bootstrap": \.acl.bootstrapped,
+            "connect-ca-roots": \.connect.rootsIndex,
+            "connect-ca-config": \.connect.configurationIndex,
+            "connect-ca-builtin": \.connect.providerStates.index,
+            "connect-ca-builtin-serial": \.connect.lastSerial,
+            "connect-ca-leaf-certs": \.connect.leafIndex,
+            "peering": \.peerings.index,
+            "peering-trust-bundles": \.peerings.trustBundles.index,
+            "coordinates": \.coordinates.index,
+            "prepared-queries": \.preparedQueries.index,
+            "federation-states": \.federationStates.index,
+            "config-entries": \.configEntries.index,
+            "sessions": \.sessions.index,
+            "kvs": \.kv.pairsIndex,
+            "tombstones": \.kv.tombstonesIndex,
         ]
     }
 }
@@ -96,17 +128,22 @@ private struct StateSection: Sendable {
     let read: Read
 
     init(_ kind: StateRecord.Kind, write: @escaping Write, read: @escaping Read = { _, _ in }) {
-        (self.kind, self.write, self.read) = (kind, write, read)
+        self.kind = kind
+        self.write = write
+        self.read = read
     }
 
     /// A table whose records are stored one by one.
     static func table<Record>(
-        _ kind: StateRecord.Kind, _ table: WritableKeyPath<StateSnapshot, RecordTable<Record>> & Sendable,
+        _ kind: StateRecord.Kind,
+        _ table: WritableKeyPath<StateSnapshot, RecordTable<Record>> & Sendable,
         _ write: @escaping @Sendable (Record) -> MessagePack,
         _ read: @escaping @Sendable (MessagePack) throws(FormatError) -> Record
     ) -> StateSection {
         StateSection(kind) { state, records in
-            for record in state[keyPath: table].all { records.add(kind, write(record)) }
+            for record in state[keyPath: table].all {
+                records.add(kind, write(record))
+            }
         } read: { (state, value) throws(FormatError) in
             let index = (try? RecordFields(value).uint("ModifyIndex")) ?? 0
             state[keyPath: table].insert(try read(value), index: index)
@@ -122,7 +159,9 @@ private struct StateSection: Sendable {
         StateSection(.virtualIP) { state, records in
             state.catalog.virtualIPs.write(to: &records, manual: state.catalog.mesh.manualVIPs)
         } read: { (state, value) throws(FormatError) in
-            guard let (service, manual) = try state.catalog.virtualIPs.take(assigned: value) else { return }
+            guard let (service, manual) = try state.catalog.virtualIPs.take(assigned: value) else {
+                return
+            }
             state.catalog.mesh.manualVIPs.set(manual, of: service)
         },
         StateSection(.freeVirtualIP) {
@@ -131,18 +170,30 @@ private struct StateSection: Sendable {
             try state.catalog.virtualIPs.take(free: value)
         },
         StateSection(.registration) { state, records in
-            for (_, catalog) in state.imported.all { catalog.write(to: &records) }
+            for (_, catalog) in state.imported.all {
+                catalog.write(to: &records)
+            }
             state.catalog.write(to: &records)
         } read: { (state, value) throws(FormatError) in
             let peer = try RecordFields(value).text("PeerName")
-            if peer.isEmpty { return try state.catalog.take(registration: value) }
-            try state.imported.change(peer) { (catalog) throws(FormatError) in try catalog.take(registration: value) }
+            if peer.isEmpty {
+                return try state.catalog.take(registration: value)
+            }
+
+            try state.imported.change(peer) { (catalog) throws(FormatError) in
+                try catalog.take(registration: value)
+            }
         },
         StateSection(.coordinates) { state, records in
-            for coordinate in state.coordinates.all { records.add(.coordinates, .array([coordinate.record])) }
+            for coordinate in state.coordinates.all {
+                records.add(.coordinates, .array([coordinate.record]))
+            }
         } read: { (state, value) throws(FormatError) in
-            for coordinate in try NodeCoordinate.batch(of: value) { state.coordinates.restore(coordinate) }
-        }, .table(.session, \.sessions, { $0.record }, Session.init(record:)),
+            for coordinate in try NodeCoordinate.batch(of: value) {
+                state.coordinates.restore(coordinate)
+            }
+        },
+        .table(.session, \.sessions, { $0.record }, Session.init(record:)),
     ]
 
     private static let accessControl: [StateSection] = [
@@ -155,7 +206,9 @@ private struct StateSection: Sendable {
 
     private static let others = [
         StateSection(.kv) { state, records in
-            for entry in state.kv.pairs { records.add(.kv, entry.value.record) }
+            for entry in state.kv.pairs {
+                records.add(.kv, entry.value.record)
+            }
         } read: { (state, value) throws(FormatError) in
             state.kv.restore(try KVPair(record: value))
         },
@@ -167,39 +220,59 @@ private struct StateSection: Sendable {
         } read: { (state, value) throws(FormatError) in
             let pair = try KVPair(record: value)
             state.kv.restoreTombstone(of: pair.key, index: pair.modifyIndex)
-        }, .table(.preparedQuery, \.preparedQueries, { $0.query.record }, StoredQuery.init(record:)),
+        },
+        .table(.preparedQuery, \.preparedQueries, { $0.query.record }, StoredQuery.init(record:)),
         StateSection(.autopilot) { state, records in
-            if let autopilot = state.autopilot { records.add(.autopilot, autopilot.record) }
+            if let autopilot = state.autopilot {
+                records.add(.autopilot, autopilot.record)
+            }
         } read: { (state, value) throws(FormatError) in
             state.autopilot = try AutopilotConfiguration(stored: value)
         },
         StateSection(.caRoot) { state, records in
-            for root in state.connect.roots { records.add(.caRoot, root.record) }
+            for root in state.connect.roots {
+                records.add(.caRoot, root.record)
+            }
         } read: { (state, value) throws(FormatError) in
             state.connect.roots = (state.connect.roots + [try CARoot(record: value)]).sorted { $0.id < $1.id }
-        }, .table(.caProviderState, \.connect.providerStates, { $0.record }, CAProviderState.init(record:)),
+        },
+        .table(.caProviderState, \.connect.providerStates, { $0.record }, CAProviderState.init(record:)),
         StateSection(.caConfiguration) { state, records in
-            if let configuration = state.connect.configuration { records.add(.caConfiguration, configuration.archived) }
+            if let configuration = state.connect.configuration {
+                records.add(.caConfiguration, configuration.archived)
+            }
         } read: { (state, value) throws(FormatError) in
             state.connect.configuration = try CAConfiguration(archived: value)
-        }, .table(.configurationEntry, \.configEntries, { $0.record }, ConfigEntry.init(record:)),
+        },
+        .table(.configurationEntry, \.configEntries, { $0.record }, ConfigEntry.init(record:)),
         .table(.federationState, \.federationStates, { $0.request }, FederationState.init(request:)),
         StateSection(.systemMetadata) {
             $0.writeMetadata(to: &$1)
         } read: { (state, value) throws(FormatError) in
             try state.restoreMetadata(value)
-        }, StateSection(.index) { $0.writeIndexes(to: &$1) },
+        },
+        StateSection(.index) { $0.writeIndexes(to: &$1) },
     ]
 
     private static let peerings: [StateSection] = [
         StateSection(.peering) { state, records in
-            for peering in state.peerings.all { records.add(.peering, peering.record) }
+            for peering in state.peerings.all {
+                records.add(.peering, peering.record)
+            }
         } read: { (state, value) throws(FormatError) in
             let peering = try Peering(record: value)
             state.peerings.put(peering, index: max(state.peerings.index, peering.modifyIndex))
-        }, .table(.peeringTrustBundle, \.peerings.trustBundles, { $0.record }, PeeringTrustBundle.init(record:)),
+        },
+        .table(
+            .peeringTrustBundle,
+            \.peerings.trustBundles,
+            { $0.record },
+            PeeringTrustBundle.init(record:)
+        ),
         StateSection(.peeringSecrets) { state, records in
-            for secrets in state.peerings.secrets { records.add(.peeringSecrets, secrets.record) }
+            for secrets in state.peerings.secrets {
+                records.add(.peeringSecrets, secrets.record)
+            }
         } read: { (state, value) throws(FormatError) in
             state.peerings.put(try PeeringSecrets(record: value))
         },
@@ -215,19 +288,33 @@ extension StateSnapshot {
     /// Writes the metadata that tells a server which migrations its data no longer needs.
     fileprivate func writeMetadata(to records: inout StateRecordWriter) {
         var entries = [
-            ("intention-format", "config-entry"), ("virtual-ips", "true"), ("virtual-ips-term-gateway", "true"),
+            ("intention-format", "config-entry"),
+            ("virtual-ips", "true"),
+            ("virtual-ips-term-gateway", "true"),
         ]
-        if !acl.serverManagementToken.isEmpty { entries.append((Self.serverToken, acl.serverManagementToken)) }
+
+        if !acl.serverManagementToken.isEmpty {
+            entries.append((Self.serverToken, acl.serverManagementToken))
+        }
+
         for (key, value) in entries {
             records.add(
                 .systemMetadata,
-                .record(["CreateIndex": .uint(1), "Key": .text(key), "ModifyIndex": .uint(1), "Value": .text(value)]))
+                .record([
+                    "CreateIndex": .uint(1),
+                    "Key": .text(key),
+                    "ModifyIndex": .uint(1),
+                    "Value": .text(value),
+                ])
+            )
         }
     }
 
     fileprivate mutating func restoreMetadata(_ record: MessagePack) throws(FormatError) {
         let fields = try RecordFields(record)
-        if try fields.text("Key") == Self.serverToken { acl.serverManagementToken = try fields.text("Value") }
+        if try fields.text("Key") == Self.serverToken {
+            acl.serverManagementToken = try fields.text("Value")
+        }
     }
 
     /// Returns the same data with half the indexes, as if fewer writes had led to it.
@@ -240,6 +327,7 @@ extension StateSnapshot {
             let names: Set<String> = record.kind == .index ? ["Value"] : ["CreateIndex", "ModifyIndex"]
             halved.add(record.kind, record.value.halving(names))
         }
+
         return try StateSnapshot(records: halved.bytes, index: appliedIndex, at: time)
     }
 }
@@ -253,7 +341,8 @@ extension MessagePack {
     /// Halves the members with these names, however deep they are.
     fileprivate func halving(_ names: Set<String>) -> MessagePack {
         switch self {
-        case .array(let elements): return .array(elements.map { $0.halving(names) })
+        case .array(let elements):
+            return .array(elements.map { $0.halving(names) })
         case .map(let members):
             return .map(
                 members.map { member in
@@ -261,8 +350,10 @@ extension MessagePack {
                         return MapEntry(name: member.name, value: member.value.halving(names))
                     }
                     return MapEntry(name: member.name, value: .uint(index.halved))
-                })
-        default: return self
+                }
+            )
+        default:
+            return self
         }
     }
 }

@@ -14,7 +14,9 @@ extension ConfigEntry: Keyed {
 extension ConfigEntryTable {
     subscript(_ kind: ConfigKind, _ name: String) -> ConfigEntry? { self[Self.key(kind, name)] }
 
-    static func key(_ kind: ConfigKind, _ name: String) -> KVKey { CatalogKey.of(kind.rawValue, name) }
+    static func key(_ kind: ConfigKind, _ name: String) -> KVKey {
+        CatalogKey.of(kind.rawValue, name)
+    }
 
     func get(_ kind: ConfigKind, _ name: String, watch: inout WatchSet) -> ConfigEntry? {
         let key = Self.key(kind, name)
@@ -29,7 +31,9 @@ extension ConfigEntryTable {
         return list(.serviceIntentions)
     }
 
-    private func watched(_ prefix: KVKey) -> WatchKey { .records(.configEntries, prefix: watchedPrefix(of: prefix)) }
+    private func watched(_ prefix: KVKey) -> WatchKey {
+        .records(.configEntries, prefix: watchedPrefix(of: prefix))
+    }
 
     /// Returns the entries of a kind, or all for nil, sorted by kind and name.
     func list(_ kind: ConfigKind?, watch: inout WatchSet) -> [ConfigEntry] {
@@ -37,10 +41,14 @@ extension ConfigEntryTable {
         return kind.map(list) ?? all
     }
 
-    func list(_ kind: ConfigKind) -> [ConfigEntry] { all(withPrefix: CatalogKey.of(kind.rawValue)) }
+    func list(_ kind: ConfigKind) -> [ConfigEntry] {
+        all(withPrefix: CatalogKey.of(kind.rawValue))
+    }
 
     /// Returns the entries that refer to a service, apart from those that only have its name.
-    func linking(to service: String) -> [ConfigEntry] { all(withOtherPrefix: CatalogKey.exact(service)) }
+    func linking(to service: String) -> [ConfigEntry] {
+        all(withOtherPrefix: CatalogKey.exact(service))
+    }
 
     /// The services with a router, splitter or resolver.
     var chainServices: Set<String> {
@@ -64,10 +72,14 @@ struct ConfigEntryCommand: BinaryCodable, Sendable {
     let isConditional: Bool
 
     init(_ operation: Operation, _ entry: ConfigEntry, isConditional: Bool = false) {
-        (self.operation, self.entry, self.isConditional) = (operation, entry, isConditional)
+        self.operation = operation
+        self.entry = entry
+        self.isConditional = isConditional
     }
 
-    func write(to writer: inout BinaryWriter) { writer.values(operation, entry, isConditional) }
+    func write(to writer: inout BinaryWriter) {
+        writer.values(operation, entry, isConditional)
+    }
 
     init(from reader: inout BinaryReader) throws(FormatError) {
         self.init(try reader.value(), try reader.value(), isConditional: try reader.value())
@@ -80,10 +92,13 @@ extension StateStore {
         let entry = command.entry
         if command.isConditional {
             let existing = configEntries[entry.kind, entry.name]?.indexes.modify
-            guard existing ?? 0 == entry.indexes.modify, command.operation != .delete || existing != nil else {
+            guard existing ?? 0 == entry.indexes.modify,
+                command.operation != .delete || existing != nil
+            else {
                 return .accepted(false)
             }
         }
+
         do {
             if command.operation == .delete {
                 try deleteConfigEntry(entry.kind, entry.name, index: index)
@@ -91,7 +106,9 @@ extension StateStore {
             }
             try ensureConfigEntry(entry, keepsStatus: command.operation == .upsert, index: index)
             return .accepted(true)
-        } catch { return .refused(error.message) }
+        } catch {
+            return .refused(error.message)
+        }
     }
 
     /// Adds or replaces an entry. Throws if that would break other entries.
@@ -99,18 +116,29 @@ extension StateStore {
         let existing = configEntries[entry.kind, entry.name]
         var entry = entry
         entry.indexes = RaftIndexes(create: existing?.indexes.create ?? index, modify: index)
+
         if keepsStatus && entry.kind.hasStatusController {
             entry.body["Status"] = existing?.body["Status"] ?? .record(ConfigSchema["Status"].zero)
         }
+
         try validateInGraph(entry.kind, entry.name, new: entry, existing: existing)
         guard !entry.name.isEmpty else {
             throw StateRefusal("failed inserting config entry: object missing primary index")
         }
+
         if entry.kind == .proxyDefaults {
-            do { try entry.computeProtocol() } catch { throw StateRefusal(error.message) }
+            do {
+                try entry.computeProtocol()
+            } catch {
+                throw StateRefusal(error.message)
+            }
         }
+
         try linkGateways(of: entry, over: existing, index: index)
-        if entry.hasVirtualIP { try assignVirtualIP(to: entry.name, index: index) }
+        if entry.hasVirtualIP {
+            try assignVirtualIP(to: entry.name, index: index)
+        }
+
         configEntries.insert(entry, index: index)
         touchConfigEntry(entry.kind, entry.name)
     }
@@ -118,11 +146,15 @@ extension StateStore {
     /// Deletes an entry. Throws if that would break other entries. Does nothing if there is no such entry.
     func deleteConfigEntry(_ kind: ConfigKind, _ name: String, index: UInt64) throws(StateRefusal) {
         guard let existing = configEntries[kind, name] else { return }
+
         try validateInGraph(kind, name, new: nil, existing: existing)
         unlinkGateways(of: existing, index: index)
         configEntries.remove(ConfigEntryTable.key(kind, name), index: index)
         touchConfigEntry(kind, name)
-        if existing.hasVirtualIP { freeVirtualIP(of: name, index: index) }
+
+        if existing.hasVirtualIP {
+            freeVirtualIP(of: name, index: index)
+        }
     }
 
     private func touchConfigEntry(_ kind: ConfigKind, _ name: String) {
@@ -135,7 +167,9 @@ extension ConfigEntry {
     /// True if the entry gives its service a virtual IP for transparent proxies (`configEntryHasVirtualIP`).
     var hasVirtualIP: Bool {
         guard !name.isEmpty else { return false }
-        if kind == .serviceIntentions { return !name.utf8.contains(UInt8(ascii: "*")) }
+        if kind == .serviceIntentions {
+            return !name.utf8.contains(UInt8(ascii: "*"))
+        }
         return kind.isPartOfDiscoveryChain || kind == .serviceDefaults
     }
 
@@ -144,11 +178,15 @@ extension ConfigEntry {
     /// Access to any one of these resources is enough to read the entry. If there are none, everybody may read it.
     private var readResources: [ACLResource] {
         switch kind {
-        case .proxyDefaults, .mesh, .samenessGroup: []
-        case .serviceIntentions: [.intention(name)]
-        case .exportedServices, .fileSystemCertificate, .inlineCertificate, .httpRoute, .tcpRoute: [.mesh]
+        case .proxyDefaults, .mesh, .samenessGroup:
+            []
+        case .serviceIntentions:
+            [.intention(name)]
+        case .exportedServices, .fileSystemCertificate, .inlineCertificate, .httpRoute, .tcpRoute:
+            [.mesh]
         // Sidecars need to read the providers.
-        case .jwtProvider: [.anyService, .mesh]
+        case .jwtProvider:
+            [.anyService, .mesh]
         case .serviceDefaults, .serviceRouter, .serviceSplitter, .serviceResolver, .ingressGateway, .terminatingGateway,
             .apiGateway, .boundAPIGateway:
             [.service(name)]
@@ -160,7 +198,9 @@ extension ConfigEntry {
     }
 
     private func allows(_ authorizer: Authorizer, _ resource: ACLResource) -> Bool {
-        if case .anyService = resource { return authorizer.allows(.write, resource) }
+        if case .anyService = resource {
+            return authorizer.allows(.write, resource)
+        }
         return authorizer.allows(.read, resource)
     }
 
@@ -171,15 +211,18 @@ extension ConfigEntry {
 
     func requireWritable(by authorizer: Authorizer) throws(ConsulError) {
         switch kind {
-        case .serviceDefaults: try authorizer.require(.write, .service(name))
+        case .serviceDefaults:
+            try authorizer.require(.write, .service(name))
         case .serviceRouter, .serviceSplitter, .serviceResolver:
             try authorizer.require(.write, .service(name))
             // To route traffic to another service, read access to that service is enough.
             for service in linkedServices where !service.utf8.elementsEqual(name.utf8) {
                 try authorizer.require(.read, .service(service))
             }
-        case .serviceIntentions: try authorizer.require(.write, .intention(name))
-        case .boundAPIGateway: throw ConsulError(.forbidden, "Permission denied: only writeable by controller")
+        case .serviceIntentions:
+            try authorizer.require(.write, .intention(name))
+        case .boundAPIGateway:
+            throw ConsulError(.forbidden, "Permission denied: only writeable by controller")
         case .proxyDefaults, .mesh, .exportedServices, .samenessGroup, .jwtProvider, .ingressGateway,
             .terminatingGateway, .apiGateway, .httpRoute, .tcpRoute, .fileSystemCertificate, .inlineCertificate:
             try authorizer.require(.write, .mesh)

@@ -21,17 +21,31 @@ struct ConfigGraphCheck {
         case .exportedServices:
             if let new {
                 let names = ExportedNames(store: store, override: override).names(of: new)
-                for service in names { try refuseUnsafeExport(service, nil) }
+                for service in names {
+                    try refuseUnsafeExport(service, nil)
+                }
             }
             return
-        case .mesh: return
-        case .serviceIntentions, .ingressGateway: if new == nil { return }
-        default: break
+        case .mesh:
+            return
+        case .serviceIntentions, .ingressGateway:
+            if new == nil {
+                return
+            }
+        default:
+            break
         }
+
         gather()
         try compileChains()
-        for gateway in gateways { try check(gateway: gateway) }
-        for entry in intentions { try check(intentions: entry) }
+
+        for gateway in gateways {
+            try check(gateway: gateway)
+        }
+
+        for entry in intentions {
+            try check(intentions: entry)
+        }
     }
 
     // MARK: Affected entries
@@ -43,18 +57,29 @@ struct ConfigGraphCheck {
             services.formUnion(entries.chainServices)
             gateways = entries.list(.ingressGateway)
             intentions = entries.list(.serviceIntentions)
-        case .samenessGroup: services = Set(entries.list(.serviceResolver).map(\.name))
-        case .serviceIntentions: intentions = [new].compactMap { $0 }
-        case .ingressGateway: gateways = [new].compactMap { $0 }
+        case .samenessGroup:
+            services = Set(entries.list(.serviceResolver).map(\.name))
+        case .serviceIntentions:
+            intentions = [new].compactMap { $0 }
+        case .ingressGateway:
+            gateways = [new].compactMap { $0 }
         default:
             intentions = entries.list(.serviceIntentions)
             services.insert(name)
             for entry in entries.linking(to: name) {
-                if entry.kind.isPartOfDiscoveryChain { services.insert(entry.name) }
-                if entry.kind == .ingressGateway { gateways.append(entry) }
+                if entry.kind.isPartOfDiscoveryChain {
+                    services.insert(entry.name)
+                }
+                if entry.kind == .ingressGateway {
+                    gateways.append(entry)
+                }
             }
         }
-        for gateway in gateways { services.formUnion(gateway.linkedServices) }
+
+        for gateway in gateways {
+            services.formUnion(gateway.linkedServices)
+        }
+
         services.formUnion(intentions.map(\.name))
     }
 
@@ -64,8 +89,11 @@ struct ConfigGraphCheck {
             let chain = try store.proposedChain(of: service, override)
             chains[service] = chain
             guard exported.contains(service) else { continue }
+
             try refuseUnsafeExport(service, override)
-            if !ConfigRule.isHTTPLike(chain.protocolName) { try refuseNewTargets(chain) }
+            if !ConfigRule.isHTTPLike(chain.protocolName) {
+                try refuseNewTargets(chain)
+            }
         }
     }
 
@@ -77,40 +105,60 @@ struct ConfigGraphCheck {
             for service in listener.records("Services").map({ $0.text("Name") }) where service != "*" {
                 let chain = chains[service]
                 let found = chain?.protocolName ?? ""
-                if found == expected { continue }
+                if found == expected {
+                    continue
+                }
+
                 // A TCP listener can forward to instances of any protocol, if the chain has no router or splitter. A
                 // change to the gateway itself is not allowed to rely on this.
                 let isPlain = expected == "tcp" && chain?.startNode?.type == "resolver"
-                if isPlain && kind != .ingressGateway { continue }
+                if isPlain && kind != .ingressGateway {
+                    continue
+                }
+
                 throw ChainError(
                     "service \(GoQuote.quote(service)) has protocol \(GoQuote.quote(found)), which does not match "
-                        + "defined listener protocol \(GoQuote.quote(expected))")
+                        + "defined listener protocol \(GoQuote.quote(expected))"
+                )
             }
         }
     }
 
     private func check(intentions entry: ConfigEntry) throws(ChainError) {
         guard entry.name != "*", entry.hasPermissions else { return }
+
         let found = chains[entry.name]?.protocolName ?? ""
-        if ConfigRule.isHTTPLike(found) { return }
+        if ConfigRule.isHTTPLike(found) {
+            return
+        }
+
         throw ChainError(
             "service \(GoQuote.quote(entry.name)) has protocol \(GoQuote.quote(found)), which is incompatible with L7 "
-                + "intentions permissions")
+                + "intentions permissions"
+        )
     }
 
     // MARK: Exports to peers
 
     /// Throws if an exported service redirects to another datacenter or peer, or fails over to another datacenter
     /// (`validateChainIsPeerExportSafe`).
-    private func refuseUnsafeExport(_ service: String, _ override: StateStore.ConfigOverride?) throws(ChainError) {
+    private func refuseUnsafeExport(
+        _ service: String,
+        _ override: StateStore.ConfigOverride?
+    ) throws(ChainError) {
         var watch = WatchSet(isRecording: false)
         let place = "peer exported service \(GoQuote.quote(service)) contains"
         let resolvers = store.chainEntries(of: service, override, watch: &watch).resolvers
         for resolver in resolvers.sorted(by: { $0.key.precedesInBytes($1.key) }).map(\.value) {
             if let redirect = resolver.body.record("Redirect") {
-                if redirect.has("Datacenter") { throw ChainError("\(place) cross-datacenter resolver redirect") }
-                if redirect.has("Peer") { throw ChainError("\(place) cross-peer resolver redirect") }
+                if redirect.has("Datacenter") {
+                    throw ChainError("\(place) cross-datacenter resolver redirect")
+                }
+                if redirect.has("Peer") {
+                    throw ChainError("\(place) cross-peer resolver redirect")
+                }
             }
+
             for (_, failover) in resolver.body.recordMap("Failover") {
                 let targets = failover.records("Targets")
                 if failover.has("Datacenters") || targets.contains(where: { $0.has("Datacenter") }) {
@@ -125,14 +173,21 @@ struct ConfigGraphCheck {
     private func refuseNewTargets(_ chain: DiscoveryChain) throws(ChainError) {
         let service = GoQuote.quote(chain.service)
         let old: DiscoveryChain
-        do { old = try store.proposedChain(of: chain.service, nil) } catch {
+        do {
+            old = try store.proposedChain(of: chain.service, nil)
+        } catch {
             throw ChainError("error compiling current discovery chain for \(service): \(error.message)")
         }
+
         let known = Set(Self.identities(old).map(\.identity))
-        guard let added = Self.identities(chain).first(where: { !known.contains($0.identity) }) else { return }
+        guard let added = Self.identities(chain).first(where: { !known.contains($0.identity) }) else {
+            return
+        }
+
         throw ChainError(
             "peer exported service \(service) uses protocol=\(GoQuote.quote(chain.protocolName)) and cannot introduce "
-                + "new discovery chain targets like \(GoQuote.quote(added.target))")
+                + "new discovery chain targets like \(GoQuote.quote(added.target))"
+        )
     }
 
     /// Returns the identities in the certificates of a chain's targets. Targets that are only used for failover are
@@ -140,14 +195,19 @@ struct ConfigGraphCheck {
     private static func identities(_ chain: DiscoveryChain) -> [(identity: String, target: String)] {
         var fallbacks: Set<String> = []
         for node in chain.nodes.values {
-            if case .resolver(let resolver) = node.step { fallbacks.formUnion(resolver.failover) }
+            if case .resolver(let resolver) = node.step {
+                fallbacks.formUnion(resolver.failover)
+            }
         }
-        return chain.targets.values.filter { !fallbacks.contains($0.id) }.sorted { $0.id.precedesInBytes($1.id) }.map {
-            target in
-            let options = target.options
-            let place = options.peer.isEmpty ? "dc/" + options.datacenter : "peer/" + options.peer
-            return (identity: place + "/" + options.service, target: target.id)
-        }
+
+        return chain.targets.values
+            .filter { !fallbacks.contains($0.id) }
+            .sorted { $0.id.precedesInBytes($1.id) }
+            .map { target in
+                let options = target.options
+                let place = options.peer.isEmpty ? "dc/" + options.datacenter : "peer/" + options.peer
+                return (identity: place + "/" + options.service, target: target.id)
+            }
     }
 }
 
@@ -166,8 +226,13 @@ private struct ExportedNames {
         var names: [String] = []
         for service in entry.body.records("Services")
         where service.records("Consumers").contains(where: { $0.has("Peer") }) {
-            if service.text("Name") == "*" { names += chainNames } else { names.append(service.text("Name")) }
+            if service.text("Name") == "*" {
+                names += chainNames
+            } else {
+                names.append(service.text("Name"))
+            }
         }
+
         return names.sortedWithoutDuplicates
     }
 
@@ -175,7 +240,12 @@ private struct ExportedNames {
     private var chainNames: [String] {
         var names = store.configEntries.chainServices
         // Consul treats the changed entry as one of these, whatever its kind.
-        if override.entry != nil { names.insert(override.name) } else { names.remove(override.name) }
+        if override.entry != nil {
+            names.insert(override.name)
+        } else {
+            names.remove(override.name)
+        }
+
         return names.sorted { $0.precedesInBytes($1) }
     }
 }
@@ -183,51 +253,92 @@ private struct ExportedNames {
 /// Checks an entry against the other entries (`validateProposedConfigEntryInGraph`).
 extension StateStore {
     /// - Parameter new: the new entry, or nil if it is to be deleted.
-    func validateInGraph(_ kind: ConfigKind, _ name: String, new: ConfigEntry?, existing: ConfigEntry?)
-        throws(StateRefusal)
-    {
+    func validateInGraph(
+        _ kind: ConfigKind,
+        _ name: String,
+        new: ConfigEntry?,
+        existing: ConfigEntry?
+    ) throws(StateRefusal) {
         switch kind {
-        case .proxyDefaults, .serviceDefaults: try checkMutualTLS(of: new, existing: existing)
-        case .ingressGateway: try refuseClash(kind, name, with: .terminatingGateway)
-        case .terminatingGateway: try refuseClash(kind, name, with: .ingressGateway)
-        case .serviceIntentions: if let new { try requireProviders(of: new) }
-        case .jwtProvider: if new == nil { try requireUnreferenced(provider: name) }
-        default: break
+        case .proxyDefaults, .serviceDefaults:
+            try checkMutualTLS(of: new, existing: existing)
+        case .ingressGateway:
+            try refuseClash(kind, name, with: .terminatingGateway)
+        case .terminatingGateway:
+            try refuseClash(kind, name, with: .ingressGateway)
+        case .serviceIntentions:
+            if let new {
+                try requireProviders(of: new)
+            }
+        case .jwtProvider:
+            if new == nil {
+                try requireUnreferenced(provider: name)
+            }
+        default:
+            break
         }
+
         var check = ConfigGraphCheck(store: self, kind: kind, name: name, new: new)
-        do { try check.run() } catch { throw StateRefusal(error.message) }
+        do {
+            try check.run()
+        } catch {
+            throw StateRefusal(error.message)
+        }
     }
 
     /// Permissive mutual TLS must be allowed in the mesh's entry. An entry that already uses it can keep it.
     private func checkMutualTLS(of new: ConfigEntry?, existing: ConfigEntry?) throws(StateRefusal) {
         let mode = new?.body.text("MutualTLSMode")
-        guard mode == ConfigRule.permissiveTLS, existing?.body.text("MutualTLSMode") != mode else { return }
+        guard mode == ConfigRule.permissiveTLS,
+            existing?.body.text("MutualTLSMode") != mode
+        else {
+            return
+        }
+
         if configEntries[.mesh, "mesh"]?.body.flag("AllowEnablingPermissiveMutualTLS") != true {
             throw StateRefusal(
                 "cannot set MutualTLSMode=permissive because AllowEnablingPermissiveMutualTLS=false in the mesh config "
-                    + "entry")
+                    + "entry"
+            )
         }
     }
 
-    private func refuseClash(_ kind: ConfigKind, _ name: String, with other: ConfigKind) throws(StateRefusal) {
+    private func refuseClash(
+        _ kind: ConfigKind,
+        _ name: String,
+        with other: ConfigKind
+    ) throws(StateRefusal) {
         guard configEntries[other, name] != nil else { return }
         throw StateRefusal(
             "cannot create a \"\(kind.rawValue)\" config entry with name \(GoQuote.quote(name)), "
-                + "a \"\(other.rawValue)\" config entry with that name already exists")
+                + "a \"\(other.rawValue)\" config entry with that name already exists"
+        )
     }
 
     private func requireProviders(of intentions: ConfigEntry) throws(StateRefusal) {
-        let missing = intentions.referencedProviders.filter { configEntries[.jwtProvider, $0]?.name != $0 }
+        let missing = intentions.referencedProviders.filter {
+            configEntries[.jwtProvider, $0]?.name != $0
+        }
         guard !missing.isEmpty else { return }
+
         throw StateRefusal(
-            GoMultiError.text(missing.map { "Referenced JWT Provider does not exist. Provider Name: \($0)" }))
+            GoMultiError.text(
+                missing.map {
+                    "Referenced JWT Provider does not exist. Provider Name: \($0)"
+                }
+            )
+        )
     }
 
     private func requireUnreferenced(provider name: String) throws(StateRefusal) {
         guard let found = configEntries.list(.serviceIntentions).first(where: { $0.referencedProviders.contains(name) })
-        else { return }
+        else {
+            return
+        }
+
         throw StateRefusal(
             "cannot delete jwt provider config entry referenced by an intention. Provider name: \(name), intention "
-                + "name: \(found.name)")
+                + "name: \(found.name)"
+        )
     }
 }

@@ -43,7 +43,9 @@ extension SortedTree {
         }
 
         func makeChildUnique(_ index: Int) {
-            if !isKnownUniquelyReferenced(&children[index]) { children[index] = children[index].copy() }
+            if !isKnownUniquelyReferenced(&children[index]) {
+                children[index] = children[index].copy()
+            }
         }
     }
 }
@@ -57,17 +59,28 @@ extension SortedTree.Node {
         var high = keys.count
         while low < high {
             let middle = (low &+ high) / 2
-            if isBefore(keys[middle]) { low = middle &+ 1 } else { high = middle }
+            if isBefore(keys[middle]) {
+                low = middle &+ 1
+            } else {
+                high = middle
+            }
         }
+
         return low
     }
 
-    func lowerBound(of key: Key) -> Int { partition { $0 < key } }
+    func lowerBound(of key: Key) -> Int {
+        partition { $0 < key }
+    }
 
     /// Returns the index of the child that contains the key, or would contain it.
-    func childIndex(of key: Key) -> Int { partition { !(key < $0) } }
+    func childIndex(of key: Key) -> Int {
+        partition { !(key < $0) }
+    }
 
-    func position(of bound: SortedTree.Bound) -> Int { partition(bound.isAfter) }
+    func position(of bound: SortedTree.Bound) -> Int {
+        partition(bound.isAfter)
+    }
 
     func maxStamp(withPrefix prefix: Key) -> UInt64 {
         let end = position(of: .endOfPrefix(prefix))
@@ -75,20 +88,33 @@ extension SortedTree.Node {
             let start = lowerBound(of: prefix)
             return start < end ? values[start..<end].reduce(0) { Swift.max($0, $1.stamp) } : 0
         }
+
         let start = childIndex(of: prefix)
-        if start >= end { return children[end].maxStamp(withPrefix: prefix) }
+        if start >= end {
+            return children[end].maxStamp(withPrefix: prefix)
+        }
+
         // All keys between two separators with the prefix have the prefix, too.
         var result = children[start].maxStamp(withPrefix: prefix)
-        for child in children[(start + 1)..<end] { result = Swift.max(result, child.stamp) }
+        for child in children[(start + 1)..<end] {
+            result = Swift.max(result, child.stamp)
+        }
+
         return Swift.max(result, children[end].maxStamp(withPrefix: prefix))
     }
 
     func lastKey(before bound: SortedTree.Bound) -> Key? {
         let position = position(of: bound)
-        if isLeaf { return position > 0 ? keys[position - 1] : nil }
-        for index in stride(from: position, through: 0, by: -1) {
-            if let key = children[index].lastKey(before: bound) { return key }
+        if isLeaf {
+            return position > 0 ? keys[position - 1] : nil
         }
+
+        for index in stride(from: position, through: 0, by: -1) {
+            if let key = children[index].lastKey(before: bound) {
+                return key
+            }
+        }
+
         return nil
     }
 }
@@ -99,12 +125,16 @@ extension SortedTree.Node {
     typealias Split = (separator: Key, right: SortedTree.Node)
 
     func insert(_ value: Value, for key: Key) -> (old: Value?, split: Split?) {
-        if isLeaf { return insertHere(value, for: key) }
+        if isLeaf {
+            return insertHere(value, for: key)
+        }
+
         let index = childIndex(of: key)
         makeChildUnique(index)
         let (old, childSplit) = children[index].insert(value, for: key)
         note(value, insteadOf: old)
         guard let childSplit else { return (old, nil) }
+
         keys.insert(childSplit.separator, at: index)
         children.insert(childSplit.right, at: index + 1)
         return (old, children.count > Self.capacity ? splitInner() : nil)
@@ -118,17 +148,26 @@ extension SortedTree.Node {
             note(value, insteadOf: old)
             return (old, nil)
         }
+
         keys.insert(key, at: position)
         values.insert(value, at: position)
         note(value, insteadOf: nil)
         guard keys.count > Self.capacity else { return (nil, nil) }
+
         // If keys are inserted in order, this leaves full leaves behind.
         return (nil, splitLeaf(at: position == keys.count - 1 ? position : keys.count / 2))
     }
 
     private func note(_ value: Value, insteadOf old: Value?) {
-        if old == nil { count += 1 }
-        if let old, old.stamp == stamp, value.stamp < stamp { recount() } else { stamp = Swift.max(stamp, value.stamp) }
+        if old == nil {
+            count += 1
+        }
+
+        if let old, old.stamp == stamp, value.stamp < stamp {
+            recount()
+        } else {
+            stamp = Swift.max(stamp, value.stamp)
+        }
     }
 
     private func splitLeaf(at middle: Int) -> Split {
@@ -169,8 +208,12 @@ extension SortedTree.Node {
             old = removed
             rebalanceChild(index)
         }
+
         count -= 1
-        if old.stamp == stamp { recount() }
+        if old.stamp == stamp {
+            recount()
+        }
+
         return old
     }
 
@@ -180,7 +223,11 @@ extension SortedTree.Node {
         if isLeaf {
             let start = lowerBound(of: prefix)
             guard start < end else { return }
-            for index in start..<end { removed.append((keys[index], values[index])) }
+
+            for index in start..<end {
+                removed.append((keys[index], values[index]))
+            }
+
             keys.removeSubrange(start..<end)
             values.removeSubrange(start..<end)
         } else {
@@ -189,10 +236,12 @@ extension SortedTree.Node {
                 makeChildUnique(index)
                 children[index].removeAll(withPrefix: prefix, into: &removed)
             }
+
             for index in stride(from: end, through: start, by: -1) where index < children.count {
                 rebalanceChild(index)
             }
         }
+
         recount()
     }
 
@@ -201,7 +250,9 @@ extension SortedTree.Node {
         let child = children[index]
         if child.count == 0 {
             children.remove(at: index)
-            if !keys.isEmpty { keys.remove(at: Swift.max(0, index - 1)) }
+            if !keys.isEmpty {
+                keys.remove(at: Swift.max(0, index - 1))
+            }
         } else if child.fill < Self.minimum {
             if index > 0, children[index - 1].fill + child.fill <= Self.capacity {
                 join(index - 1)
@@ -216,7 +267,11 @@ extension SortedTree.Node {
         let left = children[index]
         let right = children.remove(at: index + 1)
         let separator = keys.remove(at: index)
-        if !left.isLeaf { left.keys.append(separator) }
+
+        if !left.isLeaf {
+            left.keys.append(separator)
+        }
+
         left.keys += right.keys
         left.values += right.values
         left.children += right.children

@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: MIT
 
 /// A key with an order and prefixes. Keys with a common prefix must be neighbours in the order.
-protocol PrefixedKey: Comparable { func hasPrefix(_ prefix: Self) -> Bool }
+protocol PrefixedKey: Comparable {
+    func hasPrefix(_ prefix: Self) -> Bool
+}
 
 extension KVKey: PrefixedKey {}
 
 /// A value that carries the index of its last change.
-protocol Stamped { var stamp: UInt64 { get } }
+protocol Stamped {
+    var stamp: UInt64 { get }
+}
 
 /// An ordered map with value semantics: a B+ tree whose nodes are shared by copies of the map until one of them
 /// changes.
@@ -20,7 +24,9 @@ struct SortedTree<Key: PrefixedKey, Value: Stamped> {
 
     private(set) var root: Node
 
-    init() { root = Node() }
+    init() {
+        root = Node()
+    }
 
     var count: Int { root.count }
     var isEmpty: Bool { root.count == 0 }
@@ -29,15 +35,25 @@ struct SortedTree<Key: PrefixedKey, Value: Stamped> {
     subscript(key: Key) -> Value? {
         get {
             var node = root
-            while !node.isLeaf { node = node.children[node.childIndex(of: key)] }
+            while !node.isLeaf {
+                node = node.children[node.childIndex(of: key)]
+            }
+
             let position = node.lowerBound(of: key)
             guard position < node.keys.count, node.keys[position] == key else { return nil }
             return node.values[position]
         }
-        set { if let newValue { insert(newValue, for: key) } else { remove(key) } }
+        set {
+            if let newValue {
+                insert(newValue, for: key)
+            } else {
+                remove(key)
+            }
+        }
     }
 
-    @discardableResult mutating func insert(_ value: Value, for key: Key) -> Value? {
+    @discardableResult
+    mutating func insert(_ value: Value, for key: Key) -> Value? {
         makeRootUnique()
         let (old, split) = root.insert(value, for: key)
         if let split {
@@ -47,10 +63,12 @@ struct SortedTree<Key: PrefixedKey, Value: Stamped> {
             top.recount()
             root = top
         }
+
         return old
     }
 
-    @discardableResult mutating func remove(_ key: Key) -> Value? {
+    @discardableResult
+    mutating func remove(_ key: Key) -> Value? {
         makeRootUnique()
         let old = root.remove(key)
         collapseRoot()
@@ -58,7 +76,8 @@ struct SortedTree<Key: PrefixedKey, Value: Stamped> {
     }
 
     /// Removes all keys with this prefix. Returns the removed entries in order.
-    @discardableResult mutating func removeAll(withPrefix prefix: Key) -> [Element] {
+    @discardableResult
+    mutating func removeAll(withPrefix prefix: Key) -> [Element] {
         guard containsKey(withPrefix: prefix) else { return [] }
         makeRootUnique()
         var removed: [Element] = []
@@ -73,14 +92,28 @@ struct SortedTree<Key: PrefixedKey, Value: Stamped> {
     }
 
     /// Returns the greatest stamp of the values whose keys have this prefix, or 0 if there are none.
-    func maxStamp(withPrefix prefix: Key) -> UInt64 { root.maxStamp(withPrefix: prefix) }
+    func maxStamp(withPrefix prefix: Key) -> UInt64 {
+        root.maxStamp(withPrefix: prefix)
+    }
 
-    func lastKey(before bound: Bound) -> Key? { root.lastKey(before: bound) }
+    func lastKey(before bound: Bound) -> Key? {
+        root.lastKey(before: bound)
+    }
 
-    private mutating func makeRootUnique() { if !isKnownUniquelyReferenced(&root) { root = root.copy() } }
+    private mutating func makeRootUnique() {
+        if !isKnownUniquelyReferenced(&root) {
+            root = root.copy()
+        }
+    }
 
     private mutating func collapseRoot() {
-        if root.count == 0 { root = Node() } else { while root.children.count == 1 { root = root.children[0] } }
+        if root.count == 0 {
+            root = Node()
+        } else {
+            while root.children.count == 1 {
+                root = root.children[0]
+            }
+        }
     }
 }
 
@@ -116,34 +149,49 @@ extension SortedTree: Sequence {
                 path.append((leaf, child + 1))
                 leaf = leaf.children[child]
             }
+
             position = bound.map { leaf.position(of: $0) } ?? 0
         }
 
         mutating func next() -> Element? {
-            while position == leaf.keys.count { guard enterNextLeaf() else { return nil } }
+            while position == leaf.keys.count {
+                guard enterNextLeaf() else { return nil }
+            }
             defer { position += 1 }
             return (leaf.keys[position], leaf.values[position])
         }
 
         private mutating func enterNextLeaf() -> Bool {
-            while let last = path.last, last.next == last.node.children.count { path.removeLast() }
+            while let last = path.last, last.next == last.node.children.count {
+                path.removeLast()
+            }
+
             guard let last = path.last else { return false }
+
             path[path.count - 1].next += 1
             leaf = last.node.children[last.next]
+
             while !leaf.isLeaf {
                 path.append((leaf, 1))
                 leaf = leaf.children[0]
             }
+
             position = 0
             return true
         }
     }
 
-    func makeIterator() -> Iterator { Iterator(root: root, from: nil) }
+    func makeIterator() -> Iterator {
+        Iterator(root: root, from: nil)
+    }
 
-    func makeIterator(from bound: Bound) -> Iterator { Iterator(root: root, from: bound) }
+    func makeIterator(from bound: Bound) -> Iterator {
+        Iterator(root: root, from: bound)
+    }
 
-    func entries(withPrefix prefix: Key) -> PrefixEntries { PrefixEntries(map: self, prefix: prefix) }
+    func entries(withPrefix prefix: Key) -> PrefixEntries {
+        PrefixEntries(map: self, prefix: prefix)
+    }
 
     struct PrefixEntries: Sequence, IteratorProtocol {
         private var iterator: SortedTree.Iterator
@@ -167,7 +215,9 @@ extension SortedTree where Key == KVKey {
     /// If there are none, Consul watches the deepest node of its radix tree on the way to them. So changes to
     /// neighbouring keys also wake such a read. The returned prefix covers the same keys as that node.
     func watchedPrefix(of prefix: KVKey) -> KVKey {
-        if prefix.isEmpty || containsKey(withPrefix: prefix) { return prefix }
+        if prefix.isEmpty || containsKey(withPrefix: prefix) {
+            return prefix
+        }
         let node = prefix.prefix(sharedLength(prefix))
         return node.isEmpty ? .empty : prefix.prefix(sharedLength(node) + 1)
     }
@@ -177,7 +227,10 @@ extension SortedTree where Key == KVKey {
         let before = lastKey(before: .key(prefix))
         var following = makeIterator(from: .endOfPrefix(prefix))
         let after = following.next()?.key
-        return Swift.max(before?.commonPrefixLength(with: prefix) ?? 0, after?.commonPrefixLength(with: prefix) ?? 0)
+        return Swift.max(
+            before?.commonPrefixLength(with: prefix) ?? 0,
+            after?.commonPrefixLength(with: prefix) ?? 0
+        )
     }
 }
 
@@ -192,9 +245,11 @@ extension SortedTree: BinaryCodable where Key: BinaryCodable, Value: BinaryCodab
 
     init(from reader: inout BinaryReader) throws(FormatError) {
         self.init()
-        for (key, value) in try reader.array({ (reader) throws(FormatError) in
-            (try reader.value(Key.self), try reader.value(Value.self))
-        }) { self[key] = value }
+        for (key, value) in try reader.array(
+            { (reader) throws(FormatError) in (try reader.value(Key.self), try reader.value(Value.self)) }
+        ) {
+            self[key] = value
+        }
     }
 }
 
@@ -202,6 +257,8 @@ extension BinaryWriter {
     /// Writes the values of a tree. Its keys can be derived from them.
     mutating func values<Key, Value: BinaryCodable>(of tree: SortedTree<Key, Value>) {
         uint(UInt64(tree.count))
-        for entry in tree { value(entry.value) }
+        for entry in tree {
+            value(entry.value)
+        }
     }
 }

@@ -16,15 +16,23 @@ struct ConnectTable: BinaryRecord {
 
     var activeRoot: CARoot? { roots.first { $0.isActive } }
 
-    func providerState(_ id: String) -> CAProviderState? { providerStates[KVKey(id)] }
+    func providerState(_ id: String) -> CAProviderState? {
+        providerStates[KVKey(id)]
+    }
 
     func roots(replacedBy root: CARoot, at now: Instant) -> [CARoot] {
-        let others = roots.filter { $0.id != root.id }.map { known in
-            var known = known
-            if known.isActive { known.rotatedOutAt = now }
-            known.isActive = false
-            return known
-        }
+        let others =
+            roots
+            .filter { $0.id != root.id }
+            .map { known in
+                var known = known
+                if known.isActive {
+                    known.rotatedOutAt = now
+                }
+                known.isActive = false
+                return known
+            }
+
         return others + [root]
     }
 
@@ -48,7 +56,11 @@ struct ConnectTable: BinaryRecord {
         var next = configuration
         next.createIndex = self.configuration?.createIndex ?? index
         next.modifyIndex = index
-        if next.clusterID.isEmpty { next.clusterID = self.configuration?.clusterID ?? "" }
+
+        if next.clusterID.isEmpty {
+            next.clusterID = self.configuration?.clusterID ?? ""
+        }
+
         self.configuration = next
     }
 
@@ -59,6 +71,7 @@ struct ConnectTable: BinaryRecord {
             root.modifyIndex = index
             return root
         }.sorted { $0.id < $1.id }
+
         rootsIndex = index
     }
 
@@ -75,7 +88,9 @@ struct ConnectTable: BinaryRecord {
     }
 }
 
-extension CAProviderState: Keyed { var key: KVKey { KVKey(id) } }
+extension CAProviderState: Keyed {
+    var key: KVKey { KVKey(id) }
+}
 
 enum ConnectCommand: Sendable, BinaryCodable {
     case setConfiguration(CAConfiguration)
@@ -115,10 +130,16 @@ extension StateStore {
     /// Returns `.accepted(false)` if the roots have changed since `expectedIndex`.
     func apply(_ commands: [ConnectCommand], index: UInt64) -> CommandResult {
         for case .setRoots(let roots, let expected) in commands {
-            guard roots.count(where: \.isActive) == 1 else { return .refused("there must be exactly one active CA") }
+            guard roots.count(where: \.isActive) == 1 else {
+                return .refused("there must be exactly one active CA")
+            }
             guard expected == tables.connect.rootsIndex else { return .accepted(false) }
         }
-        for command in commands { carryOut(command, index: index) }
+
+        for command in commands {
+            carryOut(command, index: index)
+        }
+
         return .accepted(true)
     }
 
@@ -130,10 +151,14 @@ extension StateStore {
         case .setRoots(let roots, _):
             tables.connect.put(roots, index: index)
             touch(.table(.caRoots))
-        case .setProviderState(let state): tables.connect.put(state, index: index)
-        case .deleteProviderState(let id): tables.connect.providerStates.remove(KVKey(id), index: index)
-        case .useSerial(let serial): tables.connect.lastSerial = max(tables.connect.lastSerial, serial)
-        case .issueLeaf: tables.connect.leafIndex = index
+        case .setProviderState(let state):
+            tables.connect.put(state, index: index)
+        case .deleteProviderState(let id):
+            tables.connect.providerStates.remove(KVKey(id), index: index)
+        case .useSerial(let serial):
+            tables.connect.lastSerial = max(tables.connect.lastSerial, serial)
+        case .issueLeaf:
+            tables.connect.leafIndex = index
         }
     }
 }

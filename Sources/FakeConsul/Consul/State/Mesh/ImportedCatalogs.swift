@@ -6,7 +6,9 @@ struct ImportedCatalogs: BinaryCodable {
     private(set) var all: [(peer: String, catalog: Catalog)]
 
     /// - Parameter all: the catalogs, sorted by peering name.
-    init(_ all: [(peer: String, catalog: Catalog)] = []) { self.all = all }
+    init(_ all: [(peer: String, catalog: Catalog)] = []) {
+        self.all = all
+    }
 
     /// The catalog imported through a peering, whose name is case-insensitive.
     subscript(peer: String) -> Catalog? {
@@ -14,23 +16,29 @@ struct ImportedCatalogs: BinaryCodable {
         return all.first { $0.peer.hasSameBytes(as: peer) }?.catalog
     }
 
-    mutating func change<Failure: Error>(_ peer: String, _ change: (inout Catalog) throws(Failure) -> Void)
-        throws(Failure)
-    {
+    mutating func change<Failure: Error>(
+        _ peer: String,
+        _ change: (inout Catalog) throws(Failure) -> Void
+    ) throws(Failure) {
         let peer = peer.lowercased()
         if let position = all.firstIndex(where: { $0.peer.hasSameBytes(as: peer) }) {
             return try change(&all[position].catalog)
         }
+
         var catalog = Catalog()
         try change(&catalog)
         let position = all.firstIndex { peer.precedesInBytes($0.peer) } ?? all.count
         all.insert((peer: peer, catalog: catalog), at: position)
     }
 
-    func write(to writer: inout BinaryWriter) { writer.array(all) { $0.values($1.peer, $1.catalog) } }
+    func write(to writer: inout BinaryWriter) {
+        writer.array(all) { $0.values($1.peer, $1.catalog) }
+    }
 
     init(from reader: inout BinaryReader) throws(FormatError) {
-        all = try reader.array { (reader) throws(FormatError) in (try reader.value(), try reader.value()) }
+        all = try reader.array { (reader) throws(FormatError) in
+            (try reader.value(), try reader.value())
+        }
     }
 }
 
@@ -39,9 +47,16 @@ struct ImportedCatalogs: BinaryCodable {
 extension Catalog {
     mutating func importNode(_ node: Node, index: UInt64) {
         var existing = node.id.isEmpty ? nil : self.node(id: node.id)?.value
-        if let other = existing, !other.name.isSameName(as: node.name) { removeImportedNode(other.name, index: index) }
-        if existing == nil { existing = self.node(named: node.name)?.value }
-        if let existing, node.isSame(as: existing), node.locality == existing.locality { return }
+        if let other = existing, !other.name.isSameName(as: node.name) {
+            removeImportedNode(other.name, index: index)
+        }
+        if existing == nil {
+            existing = self.node(named: node.name)?.value
+        }
+        if let existing, node.isSame(as: existing), node.locality == existing.locality {
+            return
+        }
+
         var node = node
         node.indexes = RaftIndexes(create: existing?.indexes.create ?? index, modify: index)
         put(node)
@@ -52,10 +67,16 @@ extension Catalog {
 
     mutating func importService(_ service: NodeService, onNode node: String, index: UInt64) {
         guard self.node(named: node) != nil else { return }
+
         let existing = self.service(service.id, onNode: node)?.value.service
         var service = service
-        if service.weights.map({ $0.refusal != nil }) ?? true { service.weights = Weights() }
-        if let existing, existing.isSame(as: service) { return }
+        if service.weights.map({ $0.refusal != nil }) ?? true {
+            service.weights = Weights()
+        }
+        if let existing, existing.isSame(as: service) {
+            return
+        }
+
         service.indexes = RaftIndexes(create: existing?.indexes.create ?? index, modify: index)
         put(ServiceRecord(node: node, service: service))
         indexes.moveTables(for: service, onNode: node, to: index)
@@ -71,10 +92,15 @@ extension Catalog {
 
     mutating func removeImportedNode(_ name: String, index: UInt64) {
         guard let node = node(named: name)?.value else { return }
+
         for record in services(onNode: name) {
             removeImportedService(record.value.service.id, onNode: name, index: index)
         }
-        for check in checks(onNode: name) { deleteCheck(check.value.id, onNode: name, index: index) }
+
+        for check in checks(onNode: name) {
+            deleteCheck(check.value.id, onNode: name, index: index)
+        }
+
         remove(node)
         indexes.moveNodes(to: index)
         indexes.removeNode(name)
@@ -83,10 +109,15 @@ extension Catalog {
 
     mutating func removeImportedService(_ id: String, onNode node: String, index: UInt64) {
         guard let record = service(id, onNode: node)?.value else { return }
-        for check in checks(ofService: id, onNode: node) { deleteCheck(check.value.id, onNode: node, index: index) }
+
+        for check in checks(ofService: id, onNode: node) {
+            deleteCheck(check.value.id, onNode: node, index: index)
+        }
+
         indexes.moveChecks(to: index)
         remove(record)
         indexes.moveTables(for: record.service, onNode: node, to: index)
+
         if hasInstances(of: record.service.name) {
             indexes.moveService(record.service.name, to: index)
         } else {
@@ -99,17 +130,24 @@ extension Catalog {
 extension StateStore {
     /// Returns the catalog imported from a peer, or the cluster's own if the name is empty.
     func catalog(ofPeer peer: String, watch: inout WatchSet) -> Catalog {
-        if peer.isEmpty { return catalog }
+        if peer.isEmpty {
+            return catalog
+        }
         watch.insert(.table(.imported))
         return tables.imported[peer] ?? Catalog()
     }
 
     /// Returns the instances of a service with their nodes and checks, from a peer's catalog or, if the name is empty,
     /// the cluster's own.
-    func checkServiceNodes(_ name: String, ofPeer peer: String, tags: [String]? = nil, watch: inout WatchSet)
-        -> Catalog.Health
-    {
-        if peer.isEmpty { return checkServiceNodes(name, tags: tags, watch: &watch) }
+    func checkServiceNodes(
+        _ name: String,
+        ofPeer peer: String,
+        tags: [String]? = nil,
+        watch: inout WatchSet
+    ) -> Catalog.Health {
+        if peer.isEmpty {
+            return checkServiceNodes(name, tags: tags, watch: &watch)
+        }
         let catalog = catalog(ofPeer: peer, watch: &watch)
         return catalog.result(for: name, catalog.health(of: catalog.instances(of: name)), withTags: tags)
     }
@@ -118,9 +156,15 @@ extension StateStore {
         let command = command.marked
         tables.imported.change(command.peer) { catalog in
             catalog.importNode(command.node, index: index)
-            if let service = command.service { catalog.importService(service, onNode: command.node.name, index: index) }
-            for check in command.checks { catalog.importCheck(check, index: index) }
+            if let service = command.service {
+                catalog.importService(service, onNode: command.node.name, index: index)
+            }
+
+            for check in command.checks {
+                catalog.importCheck(check, index: index)
+            }
         }
+
         touch(.table(.imported))
         return .done
     }
@@ -135,12 +179,15 @@ extension StateStore {
                 catalog.removeImportedNode(command.node, index: index)
             }
         }
+
         touch(.table(.imported))
     }
 
     func removeImports(of peer: String, index: UInt64) {
         tables.imported.change(peer) { catalog in
-            for node in catalog.nodes.map(\.value.value.name) { catalog.removeImportedNode(node, index: index) }
+            for node in catalog.nodes.map(\.value.value.name) {
+                catalog.removeImportedNode(node, index: index)
+            }
         }
         touch(.table(.imported))
     }
@@ -152,7 +199,11 @@ extension RegisterCommand {
         var marked = self
         marked.node.peerName = peer
         marked.service?.peerName = peer
-        for index in marked.checks.indices { marked.checks[index].peerName = peer }
+
+        for index in marked.checks.indices {
+            marked.checks[index].peerName = peer
+        }
+
         return marked
     }
 }

@@ -7,17 +7,23 @@ struct MeshTables: BinaryRecord {
     var topology = MeshTopology()
     var manualVIPs = ManualVIPs()
 
-    mutating func fields(_ io: inout some BinaryFields) { io(&gatewayServices, &topology, &manualVIPs) }
+    mutating func fields(_ io: inout some BinaryFields) {
+        io(&gatewayServices, &topology, &manualVIPs)
+    }
 }
 
 /// The additional virtual IPs that operators assigned to services (`/v1/internal/service-virtual-ip`). The index is
 /// that of the last change to any virtual IP, whether assigned by an operator or not.
 typealias ManualVIPs = RecordTable<ManualVIPsCommand>
 
-extension ManualVIPsCommand: Keyed { var key: KVKey { CatalogKey.of(service) } }
+extension ManualVIPsCommand: Keyed {
+    var key: KVKey { CatalogKey.of(service) }
+}
 
 extension ManualVIPs {
-    func addresses(of service: String) -> [String] { self[CatalogKey.of(service)]?.addresses ?? [] }
+    func addresses(of service: String) -> [String] {
+        self[CatalogKey.of(service)]?.addresses ?? []
+    }
 
     func owner(of address: String) -> String? {
         all.first { entry in entry.addresses.contains { $0.hasSameBytes(as: address) } }?.service
@@ -26,7 +32,11 @@ extension ManualVIPs {
     /// Leaves the table's index unchanged.
     mutating func set(_ addresses: [String], of service: String) {
         let entry = ManualVIPsCommand(service: service, addresses: addresses)
-        if addresses.isEmpty { remove(entry.key, index: 0) } else { restore(entry) }
+        if addresses.isEmpty {
+            remove(entry.key, index: 0)
+        } else {
+            restore(entry)
+        }
     }
 }
 
@@ -35,9 +45,13 @@ extension ManualVIPs {
 typealias GatewayServiceTable = RecordTable<GatewayService>
 
 extension GatewayServiceTable {
-    func services(of gateway: String) -> [GatewayService] { all(withPrefix: CatalogKey.of(gateway)) }
+    func services(of gateway: String) -> [GatewayService] {
+        all(withPrefix: CatalogKey.of(gateway))
+    }
 
-    func gateways(of service: String) -> [GatewayService] { all(withOtherPrefix: CatalogKey.of(service)) }
+    func gateways(of service: String) -> [GatewayService] {
+        all(withOtherPrefix: CatalogKey.of(service))
+    }
 
     subscript(gateway: String, service: String, port: Int) -> GatewayService? {
         self[GatewayService.key(gateway, service, port)]
@@ -56,7 +70,9 @@ extension GatewayService: Keyed {
 
 /// A token that may read the service may read the mapping. Requests for a single gateway also check access to that.
 extension GatewayService: Guarded {
-    func isVisible(to authorizer: Authorizer) -> Bool { authorizer.allows(.read, .service(service)) }
+    func isVisible(to authorizer: Authorizer) -> Bool {
+        authorizer.allows(.read, .service(service))
+    }
 }
 
 /// A connection between two services, with the sidecars that declare it.
@@ -80,9 +96,13 @@ struct MeshLink: BinaryRecord, Keyed {
 typealias MeshTopology = RecordTable<MeshLink>
 
 extension MeshTopology {
-    func upstreams(of service: String) -> [MeshLink] { all(withOtherPrefix: CatalogKey.of(service)) }
+    func upstreams(of service: String) -> [MeshLink] {
+        all(withOtherPrefix: CatalogKey.of(service))
+    }
 
-    func downstreams(of service: String) -> [MeshLink] { all(withPrefix: CatalogKey.of(service)) }
+    func downstreams(of service: String) -> [MeshLink] {
+        all(withPrefix: CatalogKey.of(service))
+    }
 
     /// Adds the upstreams of a sidecar. As in Consul, this forgets other sidecars that declared the same upstreams.
     mutating func link(_ downstream: String, to upstreams: [String], by reference: KVKey, index: UInt64) {
@@ -98,7 +118,12 @@ extension MeshTopology {
         for link in upstreams(of: downstream) where link.references.contains(reference) {
             var rest = link
             rest.references.remove(reference)
-            if rest.references.isEmpty { remove(link.key, index: index) } else { restore(rest) }
+
+            if rest.references.isEmpty {
+                remove(link.key, index: index)
+            } else {
+                restore(rest)
+            }
         }
     }
 
@@ -108,7 +133,9 @@ extension MeshTopology {
     }
 
     mutating func removeAll(of downstream: String, index: UInt64) {
-        for link in upstreams(of: downstream) { remove(link.key, index: index) }
+        for link in upstreams(of: downstream) {
+            remove(link.key, index: index)
+        }
         move(to: index)
     }
 }
@@ -116,28 +143,45 @@ extension MeshTopology {
 /// Updates the mesh topology when sidecars are registered or deleted (`updateMeshTopology`, `cleanupMeshTopology`).
 extension StateStore {
     /// Adds the upstreams of a registered instance, and removes those that it no longer declares.
-    func linkUpstreams(of service: NodeService, onNode node: String, before: NodeService?, index: UInt64) {
+    func linkUpstreams(
+        of service: NodeService,
+        onNode node: String,
+        before: NodeService?,
+        index: UInt64
+    ) {
         guard service.kind == .connectProxy || service.connect.native else { return }
+
         let downstream = service.proxy.destinationServiceName
         let upstreams = service.proxy.upstreams.filter { !$0.isPreparedQuery }.map(\.destinationName)
         let named = Set(upstreams.map { KVKey($0) })
         let dropped = (before?.proxy.upstreams ?? []).map(\.destinationName).filter { !named.contains(KVKey($0)) }
         guard !upstreams.isEmpty || !dropped.isEmpty else { return }
+
         let reference = CatalogKey.of(node, service.id)
         catalog.mesh.topology.link(downstream, to: upstreams, by: reference, index: index)
+
         for upstream in dropped {
             catalog.mesh.topology.remove(upstream: upstream, downstream: downstream, index: index)
         }
+
         touch(.table(.meshTopology))
     }
 
     /// Removes the upstreams of a deleted instance.
     func unlinkUpstreams(of service: NodeService, onNode node: String, index: UInt64) {
         guard service.kind == .connectProxy, !service.proxy.upstreams.isEmpty else { return }
+
         let reference = CatalogKey.of(node, service.id)
-        catalog.mesh.topology.removeReference(reference, of: service.proxy.destinationServiceName, index: index)
+        catalog.mesh.topology.removeReference(
+            reference,
+            of: service.proxy.destinationServiceName,
+            index: index
+        )
+
         touch(.table(.meshTopology))
     }
 }
 
-extension Upstream { fileprivate var isPreparedQuery: Bool { destinationType.hasSameBytes(as: "prepared_query") } }
+extension Upstream {
+    fileprivate var isPreparedQuery: Bool { destinationType.hasSameBytes(as: "prepared_query") }
+}

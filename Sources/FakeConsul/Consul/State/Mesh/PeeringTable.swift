@@ -7,7 +7,9 @@ struct PeeringTable: BinaryRecord {
     private var secretsOfPeerings = RecordTable<PeeringSecrets>()
     var trustBundles = RecordTable<PeeringTrustBundle>()
 
-    mutating func fields(_ io: inout some BinaryFields) { io(&peerings, &secretsOfPeerings, &trustBundles) }
+    mutating func fields(_ io: inout some BinaryFields) {
+        io(&peerings, &secretsOfPeerings, &trustBundles)
+    }
 
     var index: UInt64 {
         get { peerings.index }
@@ -23,7 +25,9 @@ struct PeeringTable: BinaryRecord {
 
     subscript(id id: String) -> Peering? { peerings[other: KVKey(id)] }
 
-    func secrets(of id: String) -> PeeringSecrets? { secretsOfPeerings[KVKey(id)] }
+    func secrets(of id: String) -> PeeringSecrets? {
+        secretsOfPeerings[KVKey(id)]
+    }
 
     func get(_ name: String, watch: inout WatchSet) -> (peering: Peering?, index: UInt64) {
         watch.insert(.table(.peerings))
@@ -37,7 +41,9 @@ struct PeeringTable: BinaryRecord {
     }
 
     mutating func put(_ peering: Peering, index: UInt64) {
-        if let old = self[id: peering.id] { peerings.remove(old.key, index: index) }
+        if let old = self[id: peering.id] {
+            peerings.remove(old.key, index: index)
+        }
         peerings.insert(peering, index: index)
     }
 
@@ -47,9 +53,13 @@ struct PeeringTable: BinaryRecord {
         peerings.remove(peering.key, index: index)
     }
 
-    mutating func put(_ secret: PeeringSecrets) { secretsOfPeerings.restore(secret) }
+    mutating func put(_ secret: PeeringSecrets) {
+        secretsOfPeerings.restore(secret)
+    }
 
-    mutating func removeSecrets(of id: String) { secretsOfPeerings.remove(KVKey(id), index: 0) }
+    mutating func removeSecrets(of id: String) {
+        secretsOfPeerings.remove(KVKey(id), index: 0)
+    }
 
     /// Returns true if this cluster already gave the secret to another one. Secrets that it received itself don't
     /// count.
@@ -63,9 +73,13 @@ extension Peering: Keyed {
     var otherKeys: [KVKey] { [KVKey(id)] }
 }
 
-extension PeeringSecrets: Keyed { var key: KVKey { KVKey(peerID) } }
+extension PeeringSecrets: Keyed {
+    var key: KVKey { KVKey(peerID) }
+}
 
-extension PeeringTrustBundle: Keyed { var key: KVKey { .folded(peerName) } }
+extension PeeringTrustBundle: Keyed {
+    var key: KVKey { .folded(peerName) }
+}
 
 enum PeeringCommand: Sendable, BinaryCodable {
     case write(Peering, PeeringSecretsChange?)
@@ -106,12 +120,16 @@ extension StateStore {
             case .write(let peering, let secrets):
                 guard try write(peering, index: index) else { return .done }
                 if let secrets {
-                    do throws(StateRefusal) { try write(secrets) } catch {
+                    do throws(StateRefusal) {
+                        try write(secrets)
+                    } catch {
                         throw StateRefusal("failed to write peering establishment secret: \(error.message)")
                     }
                 }
             case .writeSecrets(let change):
-                do throws(StateRefusal) { try write(change) } catch {
+                do throws(StateRefusal) {
+                    try write(change)
+                } catch {
                     throw StateRefusal("failed to write peering secret: \(error.message)")
                 }
                 return .done
@@ -134,25 +152,41 @@ extension StateStore {
             tables.peerings = before
             return .refused(error.message)
         }
+
         touch(.table(.peerings))
         return .done
     }
 
     /// Adds or updates a peering. Returns false if nothing changed.
     private func write(_ peering: Peering, index: UInt64) throws(StateRefusal) -> Bool {
-        if peering.id.isEmpty { throw StateRefusal("Missing Peering ID") }
-        if peering.name.isEmpty { throw StateRefusal("Missing Peering Name") }
+        if peering.id.isEmpty {
+            throw StateRefusal("Missing Peering ID")
+        }
+        if peering.name.isEmpty {
+            throw StateRefusal("Missing Peering Name")
+        }
+
         var next = peering
         if let existing = tables.peerings[peering.name] {
             guard try follows(existing, &next) else { return false }
             next.createIndex = existing.createIndex
         } else {
-            guard peering.isActive else { throw StateRefusal("cannot create a new peering marked for deletion") }
-            if next.state == .undefined { next.state = .pending }
+            guard peering.isActive else {
+                throw StateRefusal("cannot create a new peering marked for deletion")
+            }
+
+            if next.state == .undefined {
+                next.state = .pending
+            }
+
             next.createIndex = index
         }
+
         next.modifyIndex = index
-        if !next.isActive { tables.peerings.removeSecrets(of: next.id) }
+        if !next.isActive {
+            tables.peerings.removeSecrets(of: next.id)
+        }
+
         tables.peerings.put(next, index: index)
         return true
     }
@@ -163,18 +197,27 @@ extension StateStore {
         if next.dials != existing.dials {
             throw StateRefusal("Cannot switch peering dialing mode from \(existing.dials) to \(next.dials)")
         }
+
         if next.id != existing.id {
             throw StateRefusal(
                 "A peering already exists with the name \(GoQuote.quote(next.name)) and a different ID "
-                    + GoQuote.quote(existing.id))
+                    + GoQuote.quote(existing.id)
+            )
         }
+
         switch (existing.state, next.state) {
         case (.deleting, .terminated), (.deleting, .deleting), (.terminated, .terminated): return false
         case (.deleting, _): throw StateRefusal("cannot write to peering that is marked for deletion")
         default: break
         }
-        if next.state == .undefined { next.state = existing.state }
-        if next.remoteDatacenter.isEmpty { next.remoteDatacenter = existing.remoteDatacenter }
+
+        if next.state == .undefined {
+            next.state = existing.state
+        }
+        if next.remoteDatacenter.isEmpty {
+            next.remoteDatacenter = existing.remoteDatacenter
+        }
+
         return true
     }
 
@@ -185,36 +228,50 @@ extension StateStore {
         guard let peering = tables.peerings[id: told.peerID] else {
             throw StateRefusal("unknown peering \(GoQuote.quote(told.peerID)) for secret")
         }
+
         if peering.dials {
-            guard change.kind == .establish else { throw StateRefusal("invalid request type for a dialing peer") }
+            guard change.kind == .establish else {
+                throw StateRefusal("invalid request type for a dialing peer")
+            }
             return tables.peerings.put(told)
         }
+
         let existing = tables.peerings.secrets(of: told.peerID)
         tables.peerings.put(try Self.next(existing, change.kind, told, isTaken: tables.peerings.isTaken))
     }
 
     private static func next(
-        _ existing: PeeringSecrets?, _ kind: PeeringSecretsChange.Kind, _ told: PeeringSecrets,
+        _ existing: PeeringSecrets?,
+        _ kind: PeeringSecretsChange.Kind,
+        _ told: PeeringSecrets,
         isTaken: (String) -> Bool
     ) throws(StateRefusal) -> PeeringSecrets {
         let taken = StateRefusal("peering secret is already in use, retry the operation")
         var secrets = PeeringSecrets(peerID: told.peerID)
         switch kind {
         case .generateToken:
-            if isTaken(told.establishment) { throw taken }
+            if isTaken(told.establishment) {
+                throw taken
+            }
             secrets = existing ?? secrets
             secrets.establishment = told.establishment
         case .exchange:
-            if isTaken(told.pendingStream) { throw taken }
+            if isTaken(told.pendingStream) {
+                throw taken
+            }
+
             guard let existing else {
                 throw StateRefusal("cannot exchange peering secret: no known secrets for peering")
             }
+
             if existing.establishment.isEmpty {
                 throw StateRefusal("invalid establishment secret: peering was already established")
             }
+
             guard existing.establishment == told.establishment else {
                 throw StateRefusal("invalid establishment secret")
             }
+
             secrets.pendingStream = told.pendingStream
             secrets.activeStream = existing.activeStream
         case .promotePending:
@@ -226,8 +283,10 @@ extension StateStore {
             }
             secrets.establishment = existing.establishment
             secrets.activeStream = told.activeStream
-        case .establish: throw StateRefusal("an accepting peer should not have called Establish RPC")
+        case .establish:
+            throw StateRefusal("an accepting peer should not have called Establish RPC")
         }
+
         return secrets
     }
 }

@@ -15,17 +15,33 @@ extension StateStore {
     /// Adds a service to the gateways with a wildcard (`checkGatewayWildcardsAndUpdate`).
     ///
     /// - Parameter instance: the instance that is about to be registered. It already counts as registered.
-    func addToWildcards(_ name: String, as kind: GatewayServiceKind, because instance: NodeService?, index: UInt64) {
+    func addToWildcards(
+        _ name: String,
+        as kind: GatewayServiceKind,
+        because instance: NodeService?,
+        index: UInt64
+    ) {
         let wildcards = catalog.mesh.gatewayServices.gateways(of: GatewayService.wildcard)
         guard !wildcards.isEmpty else { return }
+
         var reach = catalog.reach(of: name)
         if let instance {
             let isInMesh = instance.connect.native || instance.kind == .connectProxy
-            if isInMesh { reach.isInMesh = true } else { reach.isOutside = true }
+            if isInMesh {
+                reach.isInMesh = true
+            } else {
+                reach.isOutside = true
+            }
         }
+
         for wildcard in wildcards {
-            if wildcard.gatewayKind == .ingressGateway && !reach.isInMesh { continue }
-            if wildcard.gatewayKind == .terminatingGateway && !reach.isOutside && kind != .destination { continue }
+            if wildcard.gatewayKind == .ingressGateway && !reach.isInMesh {
+                continue
+            }
+            if wildcard.gatewayKind == .terminatingGateway && !reach.isOutside && kind != .destination {
+                continue
+            }
+
             var mapping = wildcard
             mapping.service = name
             mapping.isFromWildcard = true
@@ -49,19 +65,35 @@ extension StateStore {
         let mappings = catalog.mesh.gatewayServices.gateways(of: name)
         // Most services have no gateway. This avoids looking at their instances, which can be thousands.
         guard !mappings.isEmpty else { return }
+
         let reach = catalog.reach(of: name)
         let isDestination = !isDestinationGone && configEntries[.serviceDefaults, name]?.isDestination == true
         for mapping in mappings {
             guard mapping.isFromWildcard else {
-                setKind(gatewayServiceKind(of: mapping.service), ofFirstMapping: mapping.service, index: index)
+                setKind(
+                    gatewayServiceKind(of: mapping.service),
+                    ofFirstMapping: mapping.service,
+                    index: index
+                )
                 continue
             }
-            if mapping.gatewayKind == .ingressGateway && reach.isInMesh { continue }
-            if mapping.gatewayKind == .terminatingGateway && (reach.isOutside || isDestination) { continue }
+
+            if mapping.gatewayKind == .ingressGateway && reach.isInMesh {
+                continue
+            }
+            if mapping.gatewayKind == .terminatingGateway && (reach.isOutside || isDestination) {
+                continue
+            }
+
             catalog.mesh.gatewayServices.remove(mapping.key, index: index)
             touch(mapping)
+
             if mapping.gatewayKind == .ingressGateway {
-                catalog.mesh.topology.remove(upstream: mapping.service, downstream: mapping.gateway, index: index)
+                catalog.mesh.topology.remove(
+                    upstream: mapping.service,
+                    downstream: mapping.gateway,
+                    index: index
+                )
                 touch(.table(.meshTopology))
             }
         }
@@ -75,14 +107,28 @@ extension StateStore {
     /// Adds or updates a mapping (`updateGatewayService`). An unchanged mapping keeps its indexes.
     func put(_ mapping: GatewayService, index: UInt64) {
         let existing = catalog.mesh.gatewayServices[mapping.gateway, mapping.service, mapping.port]
-        if let existing, existing.isSame(as: mapping) { return }
+        if let existing, existing.isSame(as: mapping) {
+            return
+        }
+
         var mapping = mapping
         mapping.indexes = RaftIndexes(create: existing?.indexes.create ?? index, modify: index)
         catalog.mesh.gatewayServices.insert(mapping, index: index)
         touch(mapping)
+
         // Only ingress gateways are part of the mesh topology.
-        guard mapping.gatewayKind == .ingressGateway, mapping.service != GatewayService.wildcard else { return }
-        let link = MeshLink(upstream: mapping.service, downstream: mapping.gateway, indexes: mapping.indexes)
+        guard mapping.gatewayKind == .ingressGateway,
+            mapping.service != GatewayService.wildcard
+        else {
+            return
+        }
+
+        let link = MeshLink(
+            upstream: mapping.service,
+            downstream: mapping.gateway,
+            indexes: mapping.indexes
+        )
+
         catalog.mesh.topology.insert(link, index: index)
         touch(.table(.meshTopology))
     }
@@ -102,7 +148,8 @@ extension Catalog {
             isInMesh: hasConnectInstances(of: name),
             isOutside: servicesByName.entries(withPrefix: CatalogKey.of(name)).contains {
                 !$0.value.value.service.connect.native
-            })
+            }
+        )
     }
 
     func isReachable(_ name: String, through kind: ServiceKind) -> Bool {
@@ -111,13 +158,19 @@ extension Catalog {
     }
 }
 
-extension ConfigEntry { var isDestination: Bool { kind == .serviceDefaults && body.record("Destination") != nil } }
+extension ConfigEntry {
+    var isDestination: Bool { kind == .serviceDefaults && body.record("Destination") != nil }
+}
 
 /// Keeps the table of gateways and their services in line with the configuration entries
 /// (`consul agent/consul/state config_entry.go`, `updateGatewayServices`).
 extension StateStore {
     /// Updates the table before an entry is stored.
-    func linkGateways(of entry: ConfigEntry, over existing: ConfigEntry?, index: UInt64) throws(StateRefusal) {
+    func linkGateways(
+        of entry: ConfigEntry,
+        over existing: ConfigEntry?,
+        index: UInt64
+    ) throws(StateRefusal) {
         switch entry.kind {
         case .ingressGateway:
             guard existing?.body["Listeners"] != entry.body["Listeners"] else { return }
@@ -125,12 +178,16 @@ extension StateStore {
         case .terminatingGateway:
             guard existing?.body["Services"] != entry.body["Services"] else { return }
             let mappings = terminatingMappings(of: entry)
-            do { try assignAddresses(of: entry, over: existing, index: index) } catch {
+            do {
+                try assignAddresses(of: entry, over: existing, index: index)
+            } catch {
                 throw StateRefusal("failed to associate services to gateway: \(error.message)")
             }
             replaceMappings(of: entry, by: mappings, index: index)
-        case .serviceDefaults where entry.isDestination: linkDestination(entry.name, index: index)
-        default: break
+        case .serviceDefaults where entry.isDestination:
+            linkDestination(entry.name, index: index)
+        default:
+            break
         }
     }
 
@@ -138,10 +195,14 @@ extension StateStore {
     func restoreGateways(of entry: ConfigEntry) {
         let index = entry.indexes.modify
         switch entry.kind {
-        case .ingressGateway: replaceMappings(of: entry, by: ingressMappings(of: entry), index: index)
-        case .terminatingGateway: replaceMappings(of: entry, by: terminatingMappings(of: entry), index: index)
-        case .serviceDefaults where entry.isDestination: linkDestination(entry.name, index: index)
-        default: break
+        case .ingressGateway:
+            replaceMappings(of: entry, by: ingressMappings(of: entry), index: index)
+        case .terminatingGateway:
+            replaceMappings(of: entry, by: terminatingMappings(of: entry), index: index)
+        case .serviceDefaults where entry.isDestination:
+            linkDestination(entry.name, index: index)
+        default:
+            break
         }
     }
 
@@ -157,7 +218,8 @@ extension StateStore {
     /// Updates the table before an entry is deleted.
     func unlinkGateways(of entry: ConfigEntry, index: UInt64) {
         switch entry.kind {
-        case .ingressGateway, .terminatingGateway: removeMappings(of: entry, index: index)
+        case .ingressGateway, .terminatingGateway:
+            removeMappings(of: entry, index: index)
         case .serviceDefaults where entry.isDestination:
             let known = gatewayServiceKind(of: entry.name)
             let kind = known == .destination ? .unknown : known
@@ -166,7 +228,8 @@ extension StateStore {
             setKind(kind, ofFirstMapping: entry.name, index: index)
             catalog.kindNames.remove(entry.name, kind: .destination, index: index)
             touch(.table(.kindNames))
-        default: break
+        default:
+            break
         }
     }
 
@@ -175,9 +238,11 @@ extension StateStore {
             catalog.mesh.gatewayServices.remove(mapping.key, index: index)
             touch(mapping)
         }
+
         catalog.mesh.gatewayServices.move(to: index)
         touch(.table(.gatewayServices))
         guard entry.kind == .ingressGateway else { return }
+
         catalog.mesh.topology.removeAll(of: entry.name, index: index)
         touch(.table(.meshTopology))
     }
@@ -197,7 +262,11 @@ extension StateStore {
         entry.body.records("Listeners").flatMap { listener in
             listener.records("Services").map { service in
                 var mapping = GatewayService(
-                    gateway: entry.name, service: service.text("Name"), gatewayKind: .ingressGateway)
+                    gateway: entry.name,
+                    service: service.text("Name"),
+                    gatewayKind: .ingressGateway
+                )
+
                 mapping.port = Int(listener.int("Port"))
                 mapping.protocolName = listener.text("Protocol")
                 mapping.hosts = service.texts("Hosts")
@@ -209,7 +278,12 @@ extension StateStore {
     private func terminatingMappings(of entry: ConfigEntry) -> [GatewayService] {
         entry.body.records("Services").map { service in
             let name = service.text("Name")
-            var mapping = GatewayService(gateway: entry.name, service: name, gatewayKind: .terminatingGateway)
+            var mapping = GatewayService(
+                gateway: entry.name,
+                service: name,
+                gatewayKind: .terminatingGateway
+            )
+
             mapping.caFile = service.text("CAFile")
             mapping.certFile = service.text("CertFile")
             mapping.keyFile = service.text("KeyFile")
@@ -226,26 +300,42 @@ extension StateStore {
         func add(_ name: String, _ kind: GatewayServiceKind?) {
             let table = catalog.mesh.gatewayServices
             guard table[wildcard.gateway, name, wildcard.port] == nil else { return }
+
             var mapping = wildcard
             mapping.service = name
             mapping.isFromWildcard = true
-            if let kind { mapping.serviceKind = kind }
+
+            if let kind {
+                mapping.serviceKind = kind
+            }
+
             put(mapping, index: index)
         }
+
         for name in catalog.kindNames.names(of: .typical).names
         where !name.hasSameBytes(as: "consul") && catalog.isReachable(name, through: wildcard.gatewayKind) {
             add(name, nil)
         }
-        for entry in configEntries.list(.serviceDefaults) where entry.isDestination { add(entry.name, .destination) }
+
+        for entry in configEntries.list(.serviceDefaults) where entry.isDestination {
+            add(entry.name, .destination)
+        }
+
         put(wildcard, index: index)
     }
 
     // MARK: Virtual IPs of services behind terminating gateways
 
-    private func assignAddresses(of entry: ConfigEntry, over existing: ConfigEntry?, index: UInt64) throws(StateRefusal)
-    {
+    private func assignAddresses(
+        of entry: ConfigEntry,
+        over existing: ConfigEntry?,
+        index: UInt64
+    ) throws(StateRefusal) {
         let addresses = try gatewayAddresses(of: entry, index: index)
-        for record in catalog.instances(of: entry.name) { setAddresses(addresses, of: record.value, index: index) }
+        for record in catalog.instances(of: entry.name) {
+            setAddresses(addresses, of: record.value, index: index)
+        }
+
         for service in existing?.body.records("Services") ?? [] {
             let name = service.text("Name")
             guard addresses[Self.addressTag(of: name)] == nil else { continue }
@@ -257,7 +347,10 @@ extension StateStore {
 
     /// Returns the virtual IPs of the services behind a terminating gateway, and assigns missing ones. The keys are the
     /// address tags of the gateway's instances.
-    func gatewayAddresses(of entry: ConfigEntry, index: UInt64) throws(StateRefusal) -> SortedMap<ServiceAddress> {
+    func gatewayAddresses(
+        of entry: ConfigEntry,
+        index: UInt64
+    ) throws(StateRefusal) -> SortedMap<ServiceAddress> {
         var addresses: SortedMap<ServiceAddress> = [:]
         for service in entry.body.records("Services") {
             let name = service.text("Name")
@@ -266,16 +359,28 @@ extension StateStore {
         return addresses
     }
 
-    private static func addressTag(of name: String) -> String { addressTagPrefix + name }
+    private static func addressTag(of name: String) -> String {
+        addressTagPrefix + name
+    }
+
     private static let addressTagPrefix = "consul-virtual:"
 
-    private func setAddresses(_ addresses: SortedMap<ServiceAddress>, of record: ServiceRecord, index: UInt64) {
+    private func setAddresses(
+        _ addresses: SortedMap<ServiceAddress>,
+        of record: ServiceRecord,
+        index: UInt64
+    ) {
         let old = record.service.taggedAddresses
         var all = SortedMap((old?.pairs ?? []).filter { !$0.key.hasPrefix(Self.addressTagPrefix) })
-        for (tag, address) in addresses.pairs { all[tag] = address }
+        for (tag, address) in addresses.pairs {
+            all[tag] = address
+        }
+
         guard old != all else { return }
+
         var service = record.service
         service.taggedAddresses = all
+
         // Consul's copy has an empty list and an empty map in place of nil.
         service.tags = service.tags ?? []
         service.meta = service.meta ?? [:]
@@ -298,14 +403,20 @@ extension StateStore {
 
     /// Removes wildcards, and services that a wildcard added to an ingress gateway with another protocol
     /// (`collectGatewayServices`).
-    private func collect(_ all: [GatewayService], watch: inout WatchSet) -> CatalogResult<[GatewayService]> {
+    private func collect(
+        _ all: [GatewayService],
+        watch: inout WatchSet
+    ) -> CatalogResult<[GatewayService]> {
         var index = catalog.mesh.gatewayServices.index
         let found = all.filter { mapping in
-            if mapping.service == GatewayService.wildcard { return false }
+            if mapping.service == GatewayService.wildcard {
+                return false
+            }
             guard mapping.gatewayKind == .ingressGateway, mapping.isFromWildcard else { return true }
             index = max(index, configEntries.index)
             return mapping.protocolName.hasSameBytes(as: protocolOfService(mapping.service, watch: &watch))
         }
+
         return CatalogResult(index: index, value: found)
     }
 
@@ -327,6 +438,7 @@ extension StateStore {
             index = max(index, health.index)
             found += health.value
         }
+
         return Catalog.Health(index: index, value: found)
     }
 }
@@ -344,6 +456,7 @@ extension Catalog {
             result.index = max(result.index, mapping.indexes.modify, own)
             result.value += found
         }
+
         return result
     }
 }

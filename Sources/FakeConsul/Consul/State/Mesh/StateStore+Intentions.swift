@@ -4,19 +4,32 @@
 extension StateStore {
     func apply(_ command: IntentionCommand, index: UInt64) -> CommandResult {
         do {
-            let (destination, source) = (command.destination, command.source)
+            let destination = command.destination
+            let source = command.source
             switch command.operation {
-            case .upsert: try upsert(source, to: destination, index: index)
-            case .create: try createLegacy(source, to: destination, index: index)
-            case .update: try changeLegacy(source, doing: "modify", index: index) { $0 = source }
-            case .delete where destination.isEmpty: try changeLegacy(source, doing: "delete", index: index) { $0 = nil }
-            case .delete: try deleteSource(source.text("Name"), of: destination, index: index)
+            case .upsert:
+                try upsert(source, to: destination, index: index)
+            case .create:
+                try createLegacy(source, to: destination, index: index)
+            case .update:
+                try changeLegacy(source, doing: "modify", index: index) { $0 = source }
+            case .delete where destination.isEmpty:
+                try changeLegacy(source, doing: "delete", index: index) { $0 = nil }
+            case .delete:
+                try deleteSource(source.text("Name"), of: destination, index: index)
             }
+
             return .done
-        } catch { return .refused(error.message) }
+        } catch {
+            return .refused(error.message)
+        }
     }
 
-    private func upsert(_ source: ConfigRecord, to destination: String, index: UInt64) throws(StateRefusal) {
+    private func upsert(
+        _ source: ConfigRecord,
+        to destination: String,
+        index: UInt64
+    ) throws(StateRefusal) {
         var entry = configEntries[.serviceIntentions, destination] ?? ConfigEntry(.serviceIntentions, name: destination)
         var sources = entry.sources
         if let place = sources.firstIndex(where: { $0["Name"] == source["Name"] }) {
@@ -24,17 +37,28 @@ extension StateStore {
         } else {
             sources.append(source)
         }
+
         entry.set(sources: sources)
         try put(entry, index: index)
     }
 
-    private func deleteSource(_ name: String, of destination: String, index: UInt64) throws(StateRefusal) {
+    private func deleteSource(
+        _ name: String,
+        of destination: String,
+        index: UInt64
+    ) throws(StateRefusal) {
         guard var entry = configEntries[.serviceIntentions, destination],
             let place = entry.sources.firstIndex(where: { $0.text("Name").hasSameBytes(as: name) })
-        else { return }
+        else {
+            return
+        }
+
         var sources = entry.sources
         sources.remove(at: place)
-        guard !sources.isEmpty else { return try deleteConfigEntry(.serviceIntentions, destination, index: index) }
+        guard !sources.isEmpty else {
+            return try deleteConfigEntry(.serviceIntentions, destination, index: index)
+        }
+
         entry.set(sources: sources)
         try put(entry, index: index)
     }
@@ -45,13 +69,23 @@ extension StateStore {
         do throws(FormatError) {
             try entry.normalize(release)
             try entry.validate(release)
-        } catch { throw StateRefusal(error.message) }
+        } catch {
+            throw StateRefusal(error.message)
+        }
+
         try ensureConfigEntry(entry, keepsStatus: true, index: index)
     }
 
-    private func createLegacy(_ source: ConfigRecord, to destination: String, index: UInt64) throws(StateRefusal) {
+    private func createLegacy(
+        _ source: ConfigRecord,
+        to destination: String,
+        index: UInt64
+    ) throws(StateRefusal) {
         let existing = configEntries[.serviceIntentions, destination]
-        if let existing { try requireLegacy(existing) }
+        if let existing {
+            try requireLegacy(existing)
+        }
+
         var entry = existing ?? ConfigEntry(.serviceIntentions, name: destination)
         entry.set(sources: entry.sources + [source])
         try putLegacy(entry, over: existing, index: index)
@@ -59,28 +93,54 @@ extension StateStore {
 
     /// - Parameter change: updates the source with this ID, or sets it to nil to delete it.
     private func changeLegacy(
-        _ legacy: ConfigRecord, doing verb: String, index: UInt64, _ change: (inout ConfigRecord?) -> Void
+        _ legacy: ConfigRecord,
+        doing verb: String,
+        index: UInt64,
+        _ change: (inout ConfigRecord?) -> Void
     ) throws(StateRefusal) {
         let id = legacy.text("LegacyID")
         guard let existing = intention(id: id)?.entry,
             let place = existing.sources.firstIndex(where: { $0.text("LegacyID").hasSameBytes(as: id) })
-        else { throw StateRefusal("Cannot \(verb) non-existent intention: '\(id)'") }
+        else {
+            throw StateRefusal("Cannot \(verb) non-existent intention: '\(id)'")
+        }
+
         try requireLegacy(existing)
         var sources = existing.sources
         var source: ConfigRecord? = sources.remove(at: place)
         change(&source)
-        if let source { sources.insert(source, at: place) }
-        guard !sources.isEmpty else { return try deleteConfigEntry(.serviceIntentions, existing.name, index: index) }
+
+        if let source {
+            sources.insert(source, at: place)
+        }
+
+        guard !sources.isEmpty else {
+            return try deleteConfigEntry(.serviceIntentions, existing.name, index: index)
+        }
+
         var entry = existing
         entry.set(sources: sources)
         try putLegacy(entry, over: existing, index: index)
     }
 
-    private func putLegacy(_ entry: ConfigEntry, over existing: ConfigEntry?, index: UInt64) throws(StateRefusal) {
+    private func putLegacy(
+        _ entry: ConfigEntry,
+        over existing: ConfigEntry?,
+        index: UInt64
+    ) throws(StateRefusal) {
         var entry = entry
         entry.normalizeLegacy(release)
-        do throws(FormatError) { try entry.validateLegacy() } catch { throw StateRefusal(error.message) }
-        if let existing { try entry.keepCreationTimes(of: existing) }
+
+        do throws(FormatError) {
+            try entry.validateLegacy()
+        } catch {
+            throw StateRefusal(error.message)
+        }
+
+        if let existing {
+            try entry.keepCreationTimes(of: existing)
+        }
+
         try ensureConfigEntry(entry, keepsStatus: true, index: index)
     }
 
@@ -88,7 +148,8 @@ extension StateStore {
         guard !entry.isLegacy else { return }
         throw StateRefusal(
             "cannot use legacy intention API to edit intentions with a destination of \(GoQuote.quote(entry.name)) "
-                + "after editing them via a service-intentions config entry")
+                + "after editing them via a service-intentions config entry"
+        )
     }
 }
 
@@ -98,16 +159,23 @@ extension ConfigEntry {
         var sources = sources
         for (index, source) in sources.enumerated() where source.has("LegacyID") {
             let place = "Sources[\(index)].LegacyID: cannot set this field"
-            let sameName = earlier.sources.first { $0["Name"] == source["Name"] && $0["Peer"] == source["Peer"] }
+            let sameName = earlier.sources.first {
+                $0["Name"] == source["Name"] && $0["Peer"] == source["Peer"]
+            }
+
             if let sameName {
                 guard sameName.has("LegacyID") else { throw StateRefusal(place) }
                 guard sameName["LegacyID"] == source["LegacyID"] else {
                     throw StateRefusal(place + " to a different value")
                 }
             }
+
             let before = earlier.sources.first { $0["LegacyID"] == source["LegacyID"] }
-            if let time = before?["LegacyCreateTime"], !time.isNull { sources[index]["LegacyCreateTime"] = time }
+            if let time = before?["LegacyCreateTime"], !time.isNull {
+                sources[index]["LegacyCreateTime"] = time
+            }
         }
+
         set(sources: sources)
     }
 }
@@ -142,12 +210,15 @@ extension IntentionCommand {
         operation = try reader.value()
         let entry = try reader.value(ConfigEntry.self)
         guard let source = entry.sources.first else { throw FormatError("a change to no intention") }
-        (destination, self.source) = (entry.name, source)
+        destination = entry.name
+        self.source = source
     }
 }
 
 /// The side of an intention that a name is compared with.
-enum IntentionSide: String, Sendable { case source, destination }
+enum IntentionSide: String, Sendable {
+    case source, destination
+}
 
 /// The decision on whether two services may connect (`consul agent/structs IntentionDecisionSummary`).
 struct IntentionDecision: Sendable {
@@ -179,16 +250,23 @@ extension StateStore {
 
     func intention(id: String) -> (entry: ConfigEntry, intention: Intention)? {
         guard !id.isEmpty else { return nil }
+
         for entry in configEntries.list(.serviceIntentions) {
-            guard entry.sources.contains(where: { $0.text("LegacyID").hasSameBytes(as: id) }) else { continue }
+            guard entry.sources.contains(where: { $0.text("LegacyID").hasSameBytes(as: id) }) else {
+                continue
+            }
             return entry.intentions.first { $0.id.hasSameBytes(as: id) }.map { (entry, $0) }
         }
+
         return nil
     }
 
-    func intention(from source: String, peer: String = "", to destination: String, watch: inout WatchSet)
-        -> CatalogResult<Intention?>
-    {
+    func intention(
+        from source: String,
+        peer: String = "",
+        to destination: String,
+        watch: inout WatchSet
+    ) -> CatalogResult<Intention?> {
         let entry = configEntries.get(.serviceIntentions, destination, watch: &watch)
         let found = entry?.intentions.first {
             $0.sourceName.hasSameBytes(as: source) && $0.sourcePeer.hasSameBytes(as: peer)
@@ -205,20 +283,29 @@ extension StateStore {
             let entries = names.compactMap { configEntries.get(.serviceIntentions, $0, watch: &watch) }
             return entries.flatMap(\.intentions).sorted(by: Intention.precedes)
         case .source:
-            watch.insert(.records(.configEntries, prefix: CatalogKey.of(ConfigKind.serviceIntentions.rawValue)))
+            watch.insert(
+                .records(
+                    .configEntries,
+                    prefix: CatalogKey.of(ConfigKind.serviceIntentions.rawValue)
+                )
+            )
+
             let found = configEntries.list(.serviceIntentions).flatMap { entry in
                 entry.intentions.filter { intention in
                     intention.sourcePeer.isEmpty && names.contains { intention.sourceName.hasSameBytes(as: $0) }
                         && gatewayServiceKind(of: entry.name) != .destination
                 }
             }
+
             return found.sorted(by: Intention.precedes)
         }
     }
 
     /// Returns the kind of a service behind a gateway (`GatewayServiceKind`).
     func gatewayServiceKind(of name: String) -> GatewayServiceKind {
-        if catalog.hasInstances(of: name) { return .service }
+        if catalog.hasInstances(of: name) {
+            return .service
+        }
         let isDestination = configEntries[.serviceDefaults, name]?.isDestination == true
         return isDestination ? .destination : .unknown
     }
@@ -228,17 +315,23 @@ extension [Intention] {
     func first(covering name: String, on side: IntentionSide) -> Intention? {
         first { intention in
             let covered = side == .source ? intention.sourceName : intention.destinationName
-            if side == .source && !intention.sourcePeer.isEmpty { return false }
+            if side == .source && !intention.sourcePeer.isEmpty {
+                return false
+            }
             return covered == Intention.wildcard || covered.hasSameBytes(as: name)
         }
     }
 
     /// Returns the decision for a service on this side (`IntentionDecision`).
-    func decision(on name: String, as side: IntentionSide, default isAllowed: Bool, allowingPermissions: Bool)
-        -> IntentionDecision
-    {
+    func decision(
+        on name: String,
+        as side: IntentionSide,
+        default isAllowed: Bool,
+        allowingPermissions: Bool
+    ) -> IntentionDecision {
         var decision = IntentionDecision(isAllowed: isAllowed, isAllowedByDefault: isAllowed)
         guard let match = first(covering: name, on: side) else { return decision }
+
         decision.isAllowed = match.permissions.isEmpty ? match.isAllowed : allowingPermissions
         decision.hasPermissions = !match.permissions.isEmpty
         decision.externalSource = match.meta?[ServiceSummary.externalSourceKey] ?? ""

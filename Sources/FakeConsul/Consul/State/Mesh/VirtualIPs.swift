@@ -27,6 +27,7 @@ struct VirtualIPs: BinaryRecord {
             latest += 1
             offset = latest
         }
+
         assigned[CatalogKey.of(service)] = Stored(offset)
         return Self.text(offset, in: range)
     }
@@ -35,7 +36,9 @@ struct VirtualIPs: BinaryRecord {
     var names: [String] { assigned.map { GoText.string(Array($0.key.bytes.dropLast())) } }
 
     mutating func free(_ service: String) {
-        if let offset = assigned.remove(CatalogKey.of(service))?.value { freed = offset }
+        if let offset = assigned.remove(CatalogKey.of(service))?.value {
+            freed = offset
+        }
     }
 
     /// The limit for offsets in snapshots: that of the default range.
@@ -45,7 +48,9 @@ struct VirtualIPs: BinaryRecord {
         IPAddress(v4: (range.first.v4 ?? 0) &+ offset).description
     }
 
-    mutating func fields(_ io: inout some BinaryFields) { io(&latest, &freed, &assigned) }
+    mutating func fields(_ io: inout some BinaryFields) {
+        io(&latest, &freed, &assigned)
+    }
 
     // Snapshots contain the offsets in the form of IPv6 addresses.
 
@@ -58,16 +63,23 @@ struct VirtualIPs: BinaryRecord {
             records.add(
                 .virtualIP,
                 .record([
-                    "CreateIndex": .uint(0), "IP": Self.record(offset.value),
-                    "ManualIPs": others.isEmpty ? .null : .array(others.map(MessagePack.text)), "ModifyIndex": .uint(0),
+                    "CreateIndex": .uint(0),
+                    "IP": Self.record(offset.value),
+                    "ManualIPs": others.isEmpty ? .null : .array(others.map(MessagePack.text)),
+                    "ModifyIndex": .uint(0),
                     "Service": .record(["Peer": .text(""), "ServiceName": name]),
-                ]))
+                ])
+            )
         }
     }
 
     func writeFree(to records: inout StateRecordWriter) {
-        if let freed { records.add(.freeVirtualIP, .record(["IP": Self.record(freed), "IsCounter": .bool(false)])) }
-        if latest > 0 { records.add(.freeVirtualIP, .record(["IP": Self.record(latest), "IsCounter": .bool(true)])) }
+        if let freed {
+            records.add(.freeVirtualIP, .record(["IP": Self.record(freed), "IsCounter": .bool(false)]))
+        }
+        if latest > 0 {
+            records.add(.freeVirtualIP, .record(["IP": Self.record(latest), "IsCounter": .bool(true)]))
+        }
     }
 
     private static func record(_ offset: UInt32) -> MessagePack {
@@ -80,6 +92,7 @@ struct VirtualIPs: BinaryRecord {
         let fields = try RecordFields(record)
         let service = try RecordFields(fields["Service"])
         guard try service.text("Peer").isEmpty else { return nil }
+
         // Before Consul 1.13, the record contained the service's name without a peer.
         let name = try RecordFields(service["ServiceName"]).text("Name")
         let owner = name.isEmpty ? try service.text("Name") : name
@@ -90,12 +103,19 @@ struct VirtualIPs: BinaryRecord {
     mutating func take(free record: MessagePack) throws(FormatError) {
         let fields = try RecordFields(record)
         let offset = try Self.offset(fields)
-        if fields["IsCounter"] == .bool(true) { latest = offset } else { freed = offset }
+        if fields["IsCounter"] == .bool(true) {
+            latest = offset
+        } else {
+            freed = offset
+        }
     }
 
     private static func offset(_ fields: RecordFields) throws(FormatError) -> UInt32 {
         let bytes = try fields.bytes("IP")
-        guard bytes.count == 4 || bytes.count == 16 else { throw FormatError("an IP address of \(bytes.count) bytes") }
+        guard bytes.count == 4 || bytes.count == 16 else {
+            throw FormatError("an IP address of \(bytes.count) bytes")
+        }
+
         let offset = bytes.suffix(4).reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
         guard offset < limit else { throw FormatError("a virtual IP address out of range") }
         return offset
@@ -104,14 +124,21 @@ struct VirtualIPs: BinaryRecord {
 
 /// Assigns and frees the virtual IPs that transparent proxies use (`consul agent/consul/state catalog.go`).
 extension StateStore {
-    func virtualIP(of service: String) -> String? { catalog.virtualIPs.address(of: service, in: virtualRange) }
+    func virtualIP(of service: String) -> String? {
+        catalog.virtualIPs.address(of: service, in: virtualRange)
+    }
 
     /// Returns the service's virtual IP, and assigns one if needed.
-    @discardableResult func assignVirtualIP(to name: String, index: UInt64) throws(StateRefusal) -> String {
-        if let address = virtualIP(of: name) { return address }
+    @discardableResult
+    func assignVirtualIP(to name: String, index: UInt64) throws(StateRefusal) -> String {
+        if let address = virtualIP(of: name) {
+            return address
+        }
+
         guard let address = catalog.virtualIPs.assign(to: name, in: virtualRange) else {
             throw StateRefusal("cannot allocate any more unique service virtual IPs")
         }
+
         moveVirtualIPs(to: index)
         return address
     }
@@ -121,15 +148,22 @@ extension StateStore {
     ///
     /// - Parameter gateway: a gateway that doesn't count.
     func freeVirtualIP(of name: String, exceptFor gateway: String? = nil, index: UInt64) {
-        if catalog.hasInstances(of: name) { return }
+        if catalog.hasInstances(of: name) {
+            return
+        }
+
         let kinds: [ConfigKind] = [
             .serviceRouter, .serviceResolver, .serviceSplitter, .serviceDefaults, .serviceIntentions,
         ]
-        if kinds.contains(where: { configEntries[$0, name] != nil }) { return }
+        if kinds.contains(where: { configEntries[$0, name] != nil }) {
+            return
+        }
+
         let isBehindGateway = catalog.mesh.gatewayServices.gateways(of: name).contains { mapping in
             mapping.gatewayKind == .terminatingGateway && gateway.map { !mapping.gateway.isSameName(as: $0) } ?? true
         }
         guard !isBehindGateway, virtualIP(of: name) != nil else { return }
+
         catalog.virtualIPs.free(name)
         catalog.mesh.manualVIPs.set([], of: name)
         moveVirtualIPs(to: index)
@@ -143,18 +177,25 @@ extension StateStore {
     /// Sets the additional virtual IPs of a service, and removes them from other services (`AssignManualServiceVIPs`).
     /// Does nothing if the service has no virtual IP of its own.
     func apply(_ command: ManualVIPsCommand, index: UInt64) -> CommandResult {
-        guard virtualIP(of: command.service) != nil else { return .manualVIPs(isFound: false, unassignedFrom: []) }
+        guard virtualIP(of: command.service) != nil else {
+            return .manualVIPs(isFound: false, unassignedFrom: [])
+        }
+
         var losers: [String] = []
         for address in command.addresses {
-            guard let owner = catalog.mesh.manualVIPs.owner(of: address), !owner.isSameName(as: command.service) else {
+            guard let owner = catalog.mesh.manualVIPs.owner(of: address),
+                !owner.isSameName(as: command.service)
+            else {
                 continue
             }
+
             let left = catalog.mesh.manualVIPs.addresses(of: owner).filter { own in
                 !command.addresses.contains { $0.hasSameBytes(as: own) }
             }
             catalog.mesh.manualVIPs.set(left, of: owner)
             losers.append(owner)
         }
+
         catalog.mesh.manualVIPs.set(command.addresses, of: command.service)
         moveVirtualIPs(to: index)
         return .manualVIPs(isFound: true, unassignedFrom: losers)
@@ -166,5 +207,7 @@ struct ManualVIPsCommand: BinaryRecord, Sendable {
     var service = ""
     var addresses: [String] = []
 
-    mutating func fields(_ io: inout some BinaryFields) { io(&service, &addresses) }
+    mutating func fields(_ io: inout some BinaryFields) {
+        io(&service, &addresses)
+    }
 }

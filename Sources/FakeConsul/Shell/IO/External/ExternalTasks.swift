@@ -11,7 +11,11 @@ protocol ExternalTask: AnyObject {
     func cancel()
 }
 
-extension ExternalTask { func cancel() { run.end() } }
+extension ExternalTask {
+    func cancel() {
+        run.end()
+    }
+}
 
 /// Runs work outside the simulation concurrently on the event loop. Results are reported there.
 final class ExternalTasks {
@@ -35,7 +39,9 @@ final class ExternalTasks {
     }
 
     private func start<Result>(
-        _ id: ID, timeout: Duration = .zero, _ make: (TaskRun<Result>) -> any ExternalTask,
+        _ id: ID,
+        timeout: Duration = .zero,
+        _ make: (TaskRun<Result>) -> any ExternalTask,
         _ tell: @escaping (Result) -> Void
     ) {
         running[id]?.cancel()
@@ -45,20 +51,27 @@ final class ExternalTasks {
             // A task may end during `start`. Report its result later, because the core may still be busy.
             self?.loop.later { [weak self] in
                 guard let self, running[id] != nil else { return }
-                if isLast { running[id] = nil }
+                if isLast {
+                    running[id] = nil
+                }
                 tell(result)
             }
         }
+
         let task = make(run)
         running[id] = task
         task.start()
     }
 
     /// Cancels a task. Its result will not be reported.
-    func cancel(_ id: ID) { running.removeValue(forKey: id)?.cancel() }
+    func cancel(_ id: ID) {
+        running.removeValue(forKey: id)?.cancel()
+    }
 
     func cancelAll() {
-        for task in running.values { task.cancel() }
+        for task in running.values {
+            task.cancel()
+        }
         running = [:]
     }
 
@@ -86,9 +99,13 @@ final class ExternalTasks {
     /// Fetches a document for an agent. Consul has no time limit for the response. Ours is longer than the minute for
     /// which a client agent waits for its server.
     func start(
-        _ request: FetchRequest, for agent: Int, timeout: Duration = .seconds(90),
+        _ request: FetchRequest,
+        for agent: Int,
+        timeout: Duration = .seconds(90),
         _ tell: @escaping (FetchResult) -> Void
-    ) { start(.fetch(agent: agent, request), timeout: timeout, { FetchRun(request, $0) }, tell) }
+    ) {
+        start(.fetch(agent: agent, request), timeout: timeout, { FetchRun(request, $0) }, tell)
+    }
 
     /// Asks a DNS resolver. The answer is nil if there is none.
     func start(_ call: ResolverCall, _ tell: @escaping ([UInt8]?) -> Void) {
@@ -107,8 +124,13 @@ final class ExternalTasks {
 
 extension ProbeRequest {
     fileprivate var effectiveTimeout: Duration {
-        if timeout > .zero { return timeout }
-        if case .script = kind { return .seconds(30) }
+        if timeout > .zero {
+            return timeout
+        }
+        if case .script = kind {
+            return .seconds(30)
+        }
+
         return .seconds(10)
     }
 }
@@ -124,14 +146,25 @@ final class TaskRun<Result> {
     private var timer: EventID?
 
     init(
-        loop: EventLoop, timeout: Duration, dialer: Dialer, tls: ProbeTLSContexts,
+        loop: EventLoop,
+        timeout: Duration,
+        dialer: Dialer,
+        tls: ProbeTLSContexts,
         _ tell: @escaping (_ result: Result, _ isLast: Bool) -> Void
-    ) { (self.loop, self.timeout, self.dialer, self.tls, self.tell) = (loop, timeout, dialer, tls, tell) }
+    ) {
+        self.loop = loop
+        self.timeout = timeout
+        self.dialer = dialer
+        self.tls = tls
+        self.tell = tell
+    }
 
     var hasEnded: Bool { tell == nil }
 
     /// Starts the timeout. Calls `action` if the task has not ended by then.
-    func startTimeout(_ action: @escaping () -> Void) { timer = loop.schedule(after: timeout, action) }
+    func startTimeout(_ action: @escaping () -> Void) {
+        timer = loop.schedule(after: timeout, action)
+    }
 
     /// Opens a connection to `host:port` and sends the first bytes. Errors of TLS are events, too.
     ///
@@ -140,29 +173,42 @@ final class TaskRun<Result> {
     ///   - protocols: the protocols to offer (ALPN).
     ///   - failed: gets Go's message if there is no connection.
     func connect(
-        _ kind: Sockets.Kind = .stream, to address: String, _ settings: ProbeTLS? = nil, protocols: [String] = [],
-        sending first: [UInt8]? = nil, failed: @escaping (String) -> Void,
+        _ kind: Sockets.Kind = .stream,
+        to address: String,
+        _ settings: ProbeTLS? = nil,
+        protocols: [String] = [],
+        sending first: [UInt8]? = nil,
+        failed: @escaping (String) -> Void,
         _ tell: @escaping (SocketStream.Event) -> Void
     ) {
         let connected = { [self] (descriptor: Int32) in
             var session: TLSSession?
             if let settings {
                 let host = (try? HostPort(address, network: "tcp"))?.host ?? address
-                do throws(IOError) { session = try tls.session(settings, to: host, protocols: protocols) } catch {
+                do throws(IOError) {
+                    session = try tls.session(settings, to: host, protocols: protocols)
+                } catch {
                     closeDescriptor(descriptor)
                     return tell(.failed(error.message))
                 }
             }
+
             let stream = SocketStream(descriptor, kind, loop: loop, tls: session, tell)
             self.stream = stream
             stream.start()
+
             // The start may have ended the task.
-            if let first { self.stream?.send(first) }
+            if let first {
+                self.stream?.send(first)
+            }
         }
+
         dialer.dial(kind, address, connected, failed: failed)
     }
 
-    func report(_ part: Result) { tell?(part, false) }
+    func report(_ part: Result) {
+        tell?(part, false)
+    }
 
     /// Ends the task and reports the result. Later calls do nothing.
     func finish(_ result: Result) {
@@ -173,7 +219,9 @@ final class TaskRun<Result> {
 
     func end() {
         tell = nil
-        if let timer = timer.take() { loop.cancel(timer) }
+        if let timer = timer.take() {
+            loop.cancel(timer)
+        }
         drop()
     }
 
@@ -185,5 +233,7 @@ final class TaskRun<Result> {
 }
 
 extension TaskRun where Result == ProbeResult {
-    func finish(_ status: HealthStatus, _ output: String) { finish(ProbeResult(status: status, output: output)) }
+    func finish(_ status: HealthStatus, _ output: String) {
+        finish(ProbeResult(status: status, output: output))
+    }
 }

@@ -22,43 +22,64 @@ final class FetchRun: ExternalTask {
 
     func start() {
         let url: ClientURL
-        do throws(FormatError) { url = try ClientURL(parsing: fetch.url) } catch {
+        do throws(FormatError) {
+            url = try ClientURL(parsing: fetch.url)
+        } catch {
             return run.finish(FetchResult(requestError: "parse \(GoQuote.quote(fetch.url)): \(error.message)"))
         }
+
         run.startTimeout { [self] in fail("context deadline exceeded") }
         let headers = [
             HTTPProbeHeader(name: "User-Agent", values: ["Go-http-client/1.1"]),
             HTTPProbeHeader(name: "Accept", values: ["*/*"]),
         ]
+
         send(HTTPProbeRequest(url: url, method: "GET", headers: headers, body: []))
     }
 
     private func send(_ request: HTTPProbeRequest) {
         self.request = request
-        if let refusal = request.refusal { return fail(refusal) }
+        if let refusal = request.refusal {
+            return fail(refusal)
+        }
+
         parser = ResponseParser(isHead: false)
         let tls = request.url.scheme == "https" ? ProbeTLS(caCertificates: fetch.caCertificates) : nil
-        run.connect(to: request.url.dialAddress, tls, sending: request.bytes, failed: fail) { [weak self] in
+        run.connect(
+            to: request.url.dialAddress,
+            tls,
+            sending: request.bytes,
+            failed: fail
+        ) { [weak self] in
             self?.handle($0)
         }
     }
 
     private func handle(_ event: SocketStream.Event) {
         switch event {
-        case .ready: return
-        case .received(let bytes): parser.feed(bytes)
-        case .ended: parser.end()
+        case .ready:
+            return
+        case .received(let bytes):
+            parser.feed(bytes)
+        case .ended:
+            parser.end()
         case .failed(let message):
             return fail(run.stream?.gotPlainHTTP == true ? "http: server gave HTTP response to HTTPS client" : message)
         }
+
         while run.stream != nil {
             switch parser.next() {
-            case .needsMore: return
-            case .head(let head): receive(head)
+            case .needsMore:
+                return
+            case .head(let head):
+                receive(head)
             case .body(let bytes):
                 body += bytes
-                if body.count > Self.maxBodySize { fail("http: response body too large") }
-            case .finished: finish()
+                if body.count > Self.maxBodySize {
+                    fail("http: response body too large")
+                }
+            case .finished:
+                finish()
             case .failed(let message):
                 let isBrokenHead = head == nil && message != "EOF"
                 fail(isBrokenHead ? "net/http: HTTP/1.x transport connection broken: \(message)" : message)
@@ -72,10 +93,15 @@ final class FetchRun: ExternalTask {
                 self.head = head
                 return
             }
+
             run.drop()
             redirects += 1
             request = next
-            if redirects >= Self.maxRedirects { return fail("stopped after \(Self.maxRedirects) redirects") }
+
+            if redirects >= Self.maxRedirects {
+                return fail("stopped after \(Self.maxRedirects) redirects")
+            }
+
             send(next)
         } catch {
             let location = GoQuote.quote(head.headers[.location] ?? "")
@@ -90,11 +116,21 @@ final class FetchRun: ExternalTask {
 
     private func finish() {
         guard let head else { return fail("EOF") }
+
         if head.headers[.contentEncoding]?.equalsIgnoringASCIICase("gzip") == true {
-            do throws(FormatError) { body = try Gzip.decompress(body, limit: Self.maxBodySize) } catch {
+            do throws(FormatError) {
+                body = try Gzip.decompress(body, limit: Self.maxBodySize)
+            } catch {
                 return fail(error.message)
             }
         }
-        run.finish(FetchResult(status: head.status, contentType: head.headers[.contentType] ?? "", body: body))
+
+        run.finish(
+            FetchResult(
+                status: head.status,
+                contentType: head.headers[.contentType] ?? "",
+                body: body
+            )
+        )
     }
 }

@@ -27,52 +27,84 @@ final class GRPCProbe: ExternalTask {
         run.startTimeout { [self] in fail(GRPCHealth.deadlineExceeded) }
         let question = GRPCHealth.question(service: service, authority: address)
         run.connect(
-            to: address, tls, protocols: ["h2"], sending: HTTP2Frame.hello + question,
+            to: address,
+            tls,
+            protocols: ["h2"],
+            sending: HTTP2Frame.hello + question,
             failed: { [self] in broken("transport: Error while dialing: \($0)") }
         ) { [weak self] in self?.happened($0) }
     }
 
     private func happened(_ event: SocketStream.Event) {
         switch event {
-        case .received(let bytes): received(bytes)
-        case .ready: break
-        case .ended where !isConnected: broken("transport: authentication handshake failed: EOF")
-        case .ended: broken("error reading server preface: EOF")
-        case .failed(let words) where !isConnected: broken("transport: authentication handshake failed: \(words)")
-        case .failed(let words): broken("error reading from server: \(words)")
+        case .received(let bytes):
+            received(bytes)
+        case .ready:
+            break
+        case .ended where !isConnected:
+            broken("transport: authentication handshake failed: EOF")
+        case .ended:
+            broken("error reading server preface: EOF")
+        case .failed(let words) where !isConnected:
+            broken("transport: authentication handshake failed: \(words)")
+        case .failed(let words):
+            broken("error reading from server: \(words)")
         }
     }
 
     private func received(_ bytes: [UInt8]) {
         frames.feed(bytes)
-        do { while run.stream != nil, let frame = try frames.next() { try received(frame) } } catch {
+        do {
+            while run.stream != nil, let frame = try frames.next() {
+                try received(frame)
+            }
+        } catch {
             broken("error reading server preface: http2: malformed frame")
         }
     }
 
     private func received(_ frame: HTTP2Frame) throws(FormatError) {
         guard let content = frame.content else { throw HPACKDecoder.malformed }
+
         switch frame.type {
         case HTTP2Frame.settings where !frame.has(HTTP2Frame.endOrAck):
             run.stream?.send(HTTP2Frame(type: HTTP2Frame.settings, flags: HTTP2Frame.endOrAck).bytes)
         case HTTP2Frame.ping where !frame.has(HTTP2Frame.endOrAck):
-            let echo = HTTP2Frame(type: HTTP2Frame.ping, flags: HTTP2Frame.endOrAck, payload: frame.payload)
+            let echo = HTTP2Frame(
+                type: HTTP2Frame.ping,
+                flags: HTTP2Frame.endOrAck,
+                payload: frame.payload
+            )
             run.stream?.send(echo.bytes)
         case HTTP2Frame.data:
             data += content
-            if data.count > Self.maxAnswerSize { throw HPACKDecoder.malformed }
-            if frame.has(HTTP2Frame.endOrAck) { ended(with: []) }
+            if data.count > Self.maxAnswerSize {
+                throw HPACKDecoder.malformed
+            }
+            if frame.has(HTTP2Frame.endOrAck) {
+                ended(with: [])
+            }
         case HTTP2Frame.headers, HTTP2Frame.continuation:
-            if frame.type == HTTP2Frame.headers { blockEndsStream = frame.has(HTTP2Frame.endOrAck) }
+            if frame.type == HTTP2Frame.headers {
+                blockEndsStream = frame.has(HTTP2Frame.endOrAck)
+            }
+
             block += content
-            if block.count > 64 << 10 { throw HPACKDecoder.malformed }
+            if block.count > 64 << 10 {
+                throw HPACKDecoder.malformed
+            }
+
             if frame.has(HTTP2Frame.endHeaders) {
                 let fields = try headers.decode(block)
                 block = []
-                if blockEndsStream { ended(with: fields) }
+                if blockEndsStream {
+                    ended(with: fields)
+                }
             }
-        case HTTP2Frame.resetStream: fail(GRPCHealth.error(code: 13, message: "stream terminated by RST_STREAM"))
-        default: break
+        case HTTP2Frame.resetStream:
+            fail(GRPCHealth.error(code: 13, message: "stream terminated by RST_STREAM"))
+        default:
+            break
         }
     }
 
@@ -81,9 +113,12 @@ final class GRPCProbe: ExternalTask {
         let status = trailers.first { $0.name == "grpc-status" }.flatMap { Int($0.value) } ?? 0
         if status != 0 {
             let message = trailers.first { $0.name == "grpc-message" }?.value ?? ""
-            let decoded = PercentEncoding.decodePath(message.utf8).map { String(decoding: $0, as: UTF8.self) }
+            let decoded = PercentEncoding.decodePath(message.utf8).map {
+                String(decoding: $0, as: UTF8.self)
+            }
             return fail(GRPCHealth.error(code: status, message: decoded ?? message))
         }
+
         guard let serving = GRPCHealth.servingStatus(data) else {
             return fail(GRPCHealth.error(code: 13, message: "unexpected EOF"))
         }
@@ -95,7 +130,9 @@ final class GRPCProbe: ExternalTask {
         fail(GRPCHealth.error(code: 14, message: "connection error: desc = \(GoQuote.quote(words))"))
     }
 
-    private func fail(_ words: String) { run.finish(.critical, words) }
+    private func fail(_ words: String) {
+        run.finish(.critical, words)
+    }
 }
 
 /// The request and the response of gRPC's health service (grpc.health.v1), and gRPC's error messages.
@@ -107,18 +144,34 @@ enum GRPCHealth {
             [0x83, 0x86] + field(4, "/grpc.health.v1.Health/Check") + field(1, authority)
             + field(31, "application/grpc") + field("te", "trailers") + field("user-agent", "grpc-go/1.56.3")
         var message: [UInt8] = []
-        if !service.isEmpty { message = [0x0a] + varint(service.utf8.count) + Array(service.utf8) }
+
+        if !service.isEmpty {
+            message = [0x0a] + varint(service.utf8.count) + Array(service.utf8)
+        }
+
         let framed = [0] + UInt32(truncatingIfNeeded: message.count).bigEndianBytes + message
-        return HTTP2Frame(type: HTTP2Frame.headers, flags: HTTP2Frame.endHeaders, stream: 1, payload: fields).bytes
-            + HTTP2Frame(type: HTTP2Frame.data, flags: HTTP2Frame.endOrAck, stream: 1, payload: framed).bytes
+        return HTTP2Frame(
+            type: HTTP2Frame.headers,
+            flags: HTTP2Frame.endHeaders,
+            stream: 1,
+            payload: fields
+        ).bytes
+            + HTTP2Frame(
+                type: HTTP2Frame.data,
+                flags: HTTP2Frame.endOrAck,
+                stream: 1,
+                payload: framed
+            ).bytes
     }
 
     /// Returns the serving status in a message, with gRPC's name for it. Returns nil if the message is malformed.
     static func servingStatus(_ data: [UInt8]) -> String? {
         guard data.count >= 5, data[0] == 0 else { return nil }
         guard UInt32(bigEndianBytes: data[1..<5]) == UInt32(clamping: data.count - 5) else { return nil }
+
         let message = data[5...]
         guard message.count >= 2, message.first == 0x08 else { return "UNKNOWN" }
+
         switch message.last {
         case 0: return "UNKNOWN"
         case 1: return "SERVING"
@@ -136,6 +189,7 @@ enum GRPCHealth {
             "PermissionDenied", "ResourceExhausted", "FailedPrecondition", "Aborted", "OutOfRange", "Unimplemented",
             "Internal", "Unavailable", "DataLoss", "Unauthenticated",
         ]
+
         let name = names.indices.contains(code) ? names[code] : "Code(\(code))"
         return "rpc error: code = \(name) desc = \(message)"
     }
@@ -147,7 +201,9 @@ enum GRPCHealth {
         (staticName < 15 ? [staticName] : [15, staticName - 15]) + string(value)
     }
 
-    private static func field(_ name: String, _ value: String) -> [UInt8] { [0] + string(name) + string(value) }
+    private static func field(_ name: String, _ value: String) -> [UInt8] {
+        [0] + string(name) + string(value)
+    }
 
     private static func string(_ text: String) -> [UInt8] {
         let count = text.utf8.count
@@ -162,6 +218,7 @@ enum GRPCHealth {
             bytes.append(UInt8(truncatingIfNeeded: rest) | 0x80)
             rest >>= 7
         }
+
         return bytes + [UInt8(truncatingIfNeeded: rest)]
     }
 }

@@ -23,27 +23,36 @@ struct HTTP2Frame {
     var stream: UInt32 = 0
     var payload: [UInt8] = []
 
-    func has(_ flag: UInt8) -> Bool { flags & flag != 0 }
+    func has(_ flag: UInt8) -> Bool {
+        flags & flag != 0
+    }
 
     var bytes: [UInt8] {
         let length = payload.count
         return [UInt8(truncatingIfNeeded: length >> 16), UInt8(truncatingIfNeeded: length >> 8)] + [
-            UInt8(truncatingIfNeeded: length), type, flags,
+            UInt8(truncatingIfNeeded: length),
+            type,
+            flags,
         ] + stream.bigEndianBytes + payload
     }
 
     /// The payload without padding and priority, or nil if the frame is malformed.
     var content: ArraySlice<UInt8>? {
         guard type == Self.data || type == Self.headers else { return payload[...] }
+
         var rest = payload[...]
         if has(Self.padded) {
             guard let padding = rest.popFirst(), rest.count >= Int(padding) else { return nil }
             rest = rest.dropLast(Int(padding))
         }
+
         if type == Self.headers && has(Self.priority) {
-            if rest.count < 5 { return nil }
+            if rest.count < 5 {
+                return nil
+            }
             rest = rest.dropFirst(5)
         }
+
         return rest
     }
 }
@@ -53,14 +62,21 @@ struct HTTP2FrameReader {
     private static let largest = 16_384
     private var buffer: [UInt8] = []
 
-    mutating func feed(_ bytes: [UInt8]) { buffer += bytes }
+    mutating func feed(_ bytes: [UInt8]) {
+        buffer += bytes
+    }
 
     /// Returns the next frame, or nil if it is still incomplete.
     mutating func next() throws(FormatError) -> HTTP2Frame? {
         guard buffer.count >= 9 else { return nil }
+
         let length = Int(buffer[0]) << 16 | Int(buffer[1]) << 8 | Int(buffer[2])
-        if length > Self.largest { throw FormatError("http2: frame too large") }
+        if length > Self.largest {
+            throw FormatError("http2: frame too large")
+        }
+
         guard buffer.count >= 9 + length else { return nil }
+
         let stream = UInt32(bigEndianBytes: buffer[5..<9]) & 0x7fff_ffff
         let payload = Array(buffer[9..<9 + length])
         defer { buffer.removeFirst(9 + length) }
@@ -68,7 +84,11 @@ struct HTTP2FrameReader {
     }
 }
 
-extension UInt32 { init(bigEndianBytes bytes: ArraySlice<UInt8>) { self = bytes.reduce(0) { $0 << 8 | UInt32($1) } } }
+extension UInt32 {
+    init(bigEndianBytes bytes: ArraySlice<UInt8>) {
+        self = bytes.reduce(0) { $0 << 8 | UInt32($1) }
+    }
+}
 
 /// Sends an HTTP/2 PING and waits for its echo (Consul's `CheckH2PING`).
 final class H2PingProbe: ExternalTask {
@@ -81,14 +101,19 @@ final class H2PingProbe: ExternalTask {
     private static let echo = Array("fakeping".utf8)
 
     init(_ address: String, _ tls: ProbeTLS?, _ run: TaskRun<ProbeResult>) {
-        (self.address, self.tls, self.run) = (address, tls, run)
+        self.address = address
+        self.tls = tls
+        self.run = run
     }
 
     func start() {
-        run.startTimeout { [self] in fail(isConnected ? "context deadline exceeded" : run.dialer.timeoutWords) }
+        run.startTimeout { [self] in
+            fail(isConnected ? "context deadline exceeded" : run.dialer.timeoutWords)
+        }
         let ping = HTTP2Frame(type: HTTP2Frame.ping, payload: Self.echo).bytes
         run.connect(to: address, tls, protocols: ["h2"], sending: HTTP2Frame.hello + ping, failed: fail) {
-            [weak self] in self?.happened($0)
+            [weak self] in
+            self?.happened($0)
         }
     }
 
@@ -103,7 +128,11 @@ final class H2PingProbe: ExternalTask {
 
     private func received(_ bytes: [UInt8]) {
         frames.feed(bytes)
-        do throws(FormatError) { while run.stream != nil, let frame = try frames.next() { received(frame) } } catch {
+        do throws(FormatError) {
+            while run.stream != nil, let frame = try frames.next() {
+                received(frame)
+            }
+        } catch {
             run.finish(.critical, "HTTP2 ping failed: \(error.message)")
         }
     }
@@ -118,6 +147,9 @@ final class H2PingProbe: ExternalTask {
     }
 
     private func fail(_ words: String) {
-        run.finish(.critical, (isConnected ? "HTTP2 ping failed: " : "Failed to dial to \(address): ") + words)
+        run.finish(
+            .critical,
+            (isConnected ? "HTTP2 ping failed: " : "Failed to dial to \(address): ") + words
+        )
     }
 }

@@ -24,16 +24,26 @@ struct HPACKDecoder {
                 let index = try Self.integer(&rest, prefix: isIndexed ? 6 : 4)
                 let name = index == 0 ? try string(&rest) : try field(at: index).name
                 let new = (name: name, value: try string(&rest))
-                if isIndexed { remember(new) }
+
+                if isIndexed {
+                    remember(new)
+                }
+
                 fields.append(new)
             }
         }
+
         return fields
     }
 
     private func field(at index: Int) throws(FormatError) -> (name: String, value: String) {
-        if index < 1 { throw Self.malformed }
-        if index <= Self.staticCount { return ("", "") }
+        if index < 1 {
+            throw Self.malformed
+        }
+        if index <= Self.staticCount {
+            return ("", "")
+        }
+
         let place = index - Self.staticCount - 1
         guard place < dynamic.count else { throw Self.malformed }
         return dynamic[place]
@@ -46,13 +56,16 @@ struct HPACKDecoder {
             size += field.name.utf8.count + field.value.utf8.count + 32
             return size <= Self.tableLimit
         }
+
         dynamic = Array(kept)
     }
 
     private func string(_ rest: inout ArraySlice<UInt8>) throws(FormatError) -> String {
         guard let first = rest.first else { throw Self.malformed }
+
         let length = try Self.integer(&rest, prefix: 7)
         guard length <= rest.count else { throw Self.malformed }
+
         let bytes = rest.prefix(length)
         rest = rest.dropFirst(length)
         guard first & 0x80 != 0 else { return String(decoding: bytes, as: UTF8.self) }
@@ -60,16 +73,26 @@ struct HPACKDecoder {
         return String(decoding: text, as: UTF8.self)
     }
 
-    private static func integer(_ rest: inout ArraySlice<UInt8>, prefix: UInt8) throws(FormatError) -> Int {
+    private static func integer(
+        _ rest: inout ArraySlice<UInt8>,
+        prefix: UInt8
+    ) throws(FormatError) -> Int {
         guard let first = rest.popFirst() else { throw Self.malformed }
+
         let mask = UInt8(1 << prefix) &- 1
         var value = Int(first & mask)
-        if first & mask < mask { return value }
+        if first & mask < mask {
+            return value
+        }
+
         for shift in stride(from: 0, to: 28, by: 7) {
             guard let byte = rest.popFirst() else { throw Self.malformed }
             value += Int(byte & 0x7f) << shift
-            if byte & 0x80 == 0 { return value }
+            if byte & 0x80 == 0 {
+                return value
+            }
         }
+
         throw Self.malformed
     }
 }
@@ -91,7 +114,11 @@ struct HPACKHuffman {
     private let counts: [Int]
 
     init() {
-        let text = UnsafeBufferPointer(start: Self.lengths.utf8Start, count: Self.lengths.utf8CodeUnitCount)
+        let text = UnsafeBufferPointer(
+            start: Self.lengths.utf8Start,
+            count: Self.lengths.utf8CodeUnitCount
+        )
+
         let lengths = text.map { Int($0) - 0x41 + 5 }
         symbols = lengths.indices.sorted { (lengths[$0], $0) < (lengths[$1], $1) }
         counts = (0...30).map { length in lengths.count { $0 == length } }
@@ -99,23 +126,38 @@ struct HPACKHuffman {
 
     func decode(_ bytes: ArraySlice<UInt8>) -> [UInt8]? {
         var text: [UInt8] = []
-        var (code, length, first, index) = (0, 0, 0, 0)
+        var code = 0
+        var length = 0
+        var first = 0
+        var index = 0
+
         for place in 0..<bytes.count * 8 {
             let byte = bytes[bytes.startIndex + place / 8]
             code = code << 1 | Int(byte >> (7 - place % 8)) & 1
             first <<= 1
             length += 1
-            if length > 30 { return nil }
+
+            if length > 30 {
+                return nil
+            }
+
             if code - first < counts[length] {
                 let symbol = symbols[index + code - first]
-                if symbol > 255 { return nil }
+                if symbol > 255 {
+                    return nil
+                }
+
                 text.append(UInt8(symbol))
-                (code, length, first, index) = (0, 0, 0, 0)
+                code = 0
+                length = 0
+                first = 0
+                index = 0
             } else {
                 index += counts[length]
                 first += counts[length]
             }
         }
+
         // The remaining bits are padding: the beginning of the end symbol's code, all ones.
         return length < 8 ? text : nil
     }

@@ -29,54 +29,89 @@ final class HTTPProbeRun: ExternalTask {
         guard method.utf8.allSatisfy(\.isTokenByte) else {
             return run.finish(.critical, "net/http: invalid method \(GoQuote.quote(method))")
         }
+
         do throws(FormatError) {
             let url = try ClientURL(parsing: probe.url)
             run.startTimeout { [self] in
-                if head != nil { return succeed() }
+                if head != nil {
+                    return succeed()
+                }
                 fail("context deadline exceeded (Client.Timeout exceeded while awaiting headers)")
             }
-            send(HTTPProbeRequest(url: url, method: method, headers: probe.headers, body: Array(probe.body.utf8)))
-        } catch { run.finish(.critical, "parse \(GoQuote.quote(probe.url)): \(error.message)") }
+
+            send(
+                HTTPProbeRequest(
+                    url: url,
+                    method: method,
+                    headers: probe.headers,
+                    body: Array(probe.body.utf8)
+                )
+            )
+        } catch {
+            run.finish(.critical, "parse \(GoQuote.quote(probe.url)): \(error.message)")
+        }
     }
 
     private func send(_ request: HTTPProbeRequest) {
         self.request = request
-        if let refusal = request.refusal { return fail(refusal) }
+        if let refusal = request.refusal {
+            return fail(refusal)
+        }
+
         parser = ResponseParser(isHead: request.method == "HEAD")
         let tls = request.url.scheme == "https" ? probe.tls : nil
-        run.connect(to: request.url.dialAddress, tls, sending: request.bytes, failed: fail) { [weak self] in
+        run.connect(
+            to: request.url.dialAddress,
+            tls,
+            sending: request.bytes,
+            failed: fail
+        ) { [weak self] in
             self?.happened($0)
         }
     }
 
     private func happened(_ event: SocketStream.Event) {
         switch event {
-        case .received(let bytes): parser.feed(bytes)
-        case .ready: break
-        case .ended: parser.end()
+        case .received(let bytes):
+            parser.feed(bytes)
+        case .ready:
+            break
+        case .ended:
+            parser.end()
         case .failed(let words):
-            if run.stream?.gotPlainHTTP == true { return fail("http: server gave HTTP response to HTTPS client") }
+            if run.stream?.gotPlainHTTP == true {
+                return fail("http: server gave HTTP response to HTTPS client")
+            }
             return head == nil ? fail(words) : succeed()
         }
+
         readAnswer()
     }
 
     private func readAnswer() {
         while run.stream != nil {
             switch parser.next() {
-            case .needsMore: return
-            case .head(let head): take(head)
+            case .needsMore:
+                return
+            case .head(let head):
+                take(head)
             case .body(let bytes):
                 if let known = compressed?.count {
                     compressed?.append(contentsOf: bytes.prefix(Self.maxCompressedSize - known))
                 } else {
                     body.append(bytes)
                 }
-            case .finished: succeed()
-            case .failed("EOF"): fail("EOF")
+            case .finished:
+                succeed()
+            case .failed("EOF"):
+                fail("EOF")
             case .failed(let words):
                 // If the body breaks off, the output is the part that arrived. Consul only logs the error.
-                if head == nil { fail("net/http: HTTP/1.x transport connection broken: \(words)") } else { succeed() }
+                if head == nil {
+                    fail("net/http: HTTP/1.x transport connection broken: \(words)")
+                } else {
+                    succeed()
+                }
             }
         }
     }
@@ -86,13 +121,20 @@ final class HTTPProbeRun: ExternalTask {
             guard !probe.disablesRedirects, let next = try request?.redirected(by: head) else {
                 self.head = head
                 let isCompressed = head.headers[.contentEncoding]?.equalsIgnoringASCIICase("gzip") == true
-                if isCompressed, request?.asksForGzip == true { compressed = [] }
+                if isCompressed, request?.asksForGzip == true {
+                    compressed = []
+                }
                 return
             }
+
             run.drop()
             redirects += 1
             request = next
-            if redirects >= Self.maxRedirects { return fail("stopped after \(Self.maxRedirects) redirects") }
+
+            if redirects >= Self.maxRedirects {
+                return fail("stopped after \(Self.maxRedirects) redirects")
+            }
+
             send(next)
         } catch {
             let location = GoQuote.quote(head.headers[.location] ?? "")
@@ -107,7 +149,9 @@ final class HTTPProbeRun: ExternalTask {
 
     private func succeed() {
         guard let head else { return run.drop() }
-        if let compressed { body.append(Gzip.decompressPart(of: compressed, limit: Self.maxCompressedSize)) }
+        if let compressed {
+            body.append(Gzip.decompressPart(of: compressed, limit: Self.maxCompressedSize))
+        }
         let status: HealthStatus = (200...299).contains(head.code) ? .passing : head.code == 429 ? .warning : .critical
         run.finish(status, "HTTP \(method) \(probe.url): \(head.status) Output: \(body.text)")
     }
@@ -130,9 +174,11 @@ struct HTTPProbeRequest {
                 return "net/http: invalid header field value for \(GoQuote.quote(header.name))"
             }
         }
+
         if url.scheme != "http" && url.scheme != "https" {
             return "unsupported protocol scheme \(GoQuote.quote(url.scheme))"
         }
+
         return url.host.isEmpty ? "http: no Host in request URL" : nil
     }
 
@@ -147,15 +193,27 @@ struct HTTPProbeRequest {
     var bytes: [UInt8] {
         var lines = ["\(method) \(url.requestTarget) HTTP/1.1", "Host: \(value("Host") ?? url.host)"]
         lines.append("User-Agent: \(value("User-Agent") ?? "Consul Health Check")")
-        if !body.isEmpty || ["POST", "PUT", "PATCH"].contains(method) { lines.append("Content-Length: \(body.count)") }
-        for header in headers.sorted(by: { $0.name < $1.name }) where !Self.isWrittenSeparately(header.name) {
-            for value in header.values { lines.append("\(header.name): \(value)") }
+
+        if !body.isEmpty || ["POST", "PUT", "PATCH"].contains(method) {
+            lines.append("Content-Length: \(body.count)")
         }
-        if value("Accept") == nil { lines.append("Accept: text/plain, text/*, */*") }
+
+        for header in headers.sorted(by: { $0.name < $1.name }) where !Self.isWrittenSeparately(header.name) {
+            for value in header.values {
+                lines.append("\(header.name): \(value)")
+            }
+        }
+
+        if value("Accept") == nil {
+            lines.append("Accept: text/plain, text/*, */*")
+        }
         if value("Authorization") == nil, let user = url.userInfo {
             lines.append("Authorization: Basic \(Base64.standard.encode(Array(user.utf8)))")
         }
-        if asksForGzip { lines.append("Accept-Encoding: gzip") }
+        if asksForGzip {
+            lines.append("Accept-Encoding: gzip")
+        }
+
         lines.append("Connection: close")
         return Array((lines.joined(separator: "\r\n") + "\r\n\r\n").utf8) + body
     }
@@ -165,16 +223,22 @@ struct HTTPProbeRequest {
         let keepsMethod = head.code == 307 || head.code == 308
         guard keepsMethod || (301...303).contains(head.code) else { return nil }
         guard let location = head.headers[.location], !location.isEmpty else { return nil }
+
         var next = self
         next.url = try url.resolving(location)
+
         if !keepsMethod {
             next.method = method == "HEAD" ? "HEAD" : "GET"
             next.body = []
         }
+
         if next.url.hostName != url.hostName && !next.url.hostName.hasSuffix("." + url.hostName) {
             next.headers.removeAll { Self.isSecret($0.name) }
         }
-        next.headers.removeAll { $0.name.equalsIgnoringASCIICase("Referer") || $0.name.equalsIgnoringASCIICase("Host") }
+
+        next.headers.removeAll {
+            $0.name.equalsIgnoringASCIICase("Referer") || $0.name.equalsIgnoringASCIICase("Host")
+        }
         next.headers.append(HTTPProbeHeader(name: "Referer", values: [url.text]))
         return next
     }
@@ -191,7 +255,9 @@ struct HTTPProbeRequest {
 
     /// Returns true if Go does not send the header to another host after a redirect.
     private static func isSecret(_ name: String) -> Bool {
-        ["Authorization", "Www-Authenticate", "Cookie", "Cookie2"].contains { $0.equalsIgnoringASCIICase(name) }
+        ["Authorization", "Www-Authenticate", "Cookie", "Cookie2"].contains {
+            $0.equalsIgnoringASCIICase(name)
+        }
     }
 }
 
@@ -205,7 +271,8 @@ final class RelayRun: ExternalTask {
     private static let longestBody = 64 << 20
 
     init(_ request: RelayRequest, _ run: TaskRun<Response?>) {
-        (self.request, self.run) = (request, run)
+        self.request = request
+        self.run = run
         parser = ResponseParser(isHead: request.method == .head)
     }
 
@@ -213,7 +280,12 @@ final class RelayRun: ExternalTask {
         let fail = { [run] in run.finish(nil) }
         run.startTimeout(fail)
         let tls = request.url.scheme == "https" ? ProbeTLS() : nil
-        run.connect(to: request.url.dialAddress, tls, sending: request.bytes, failed: { _ in fail() }) { [weak self] in
+        run.connect(
+            to: request.url.dialAddress,
+            tls,
+            sending: request.bytes,
+            failed: { _ in fail() }
+        ) { [weak self] in
             self?.happened($0)
         }
     }
@@ -225,16 +297,26 @@ final class RelayRun: ExternalTask {
         case .ended: parser.end()
         case .failed: return run.finish(nil)
         }
+
         while !run.hasEnded {
             switch parser.next() {
-            case .needsMore: return
-            case .head(let head): self.head = head
+            case .needsMore:
+                return
+            case .head(let head):
+                self.head = head
             case .body(let bytes):
                 body += bytes
-                if body.count > Self.longestBody { return run.finish(nil) }
+                if body.count > Self.longestBody {
+                    return run.finish(nil)
+                }
             case .finished:
-                run.finish(head.map { Response(status: HTTPStatus($0.code), headers: $0.headers, body: body) })
-            case .failed: run.finish(nil)
+                run.finish(
+                    head.map {
+                        Response(status: HTTPStatus($0.code), headers: $0.headers, body: body)
+                    }
+                )
+            case .failed:
+                run.finish(nil)
             }
         }
     }

@@ -21,10 +21,18 @@ final class CommandRun: ExternalTask, ReadinessHandler {
     /// The time that a partial piece waits for more output.
     private static let pause = Duration.milliseconds(500)
 
-    init(_ command: RemoteCommand, _ run: TaskRun<CommandNews>) { (self.command, self.run) = (command, run) }
+    init(_ command: RemoteCommand, _ run: TaskRun<CommandNews>) {
+        self.command = command
+        self.run = run
+    }
 
     func start() {
-        do throws(IOError) { child = try ChildProcess(try arguments()) } catch { return finish(.failed(error.message)) }
+        do throws(IOError) {
+            child = try ChildProcess(try arguments())
+        } catch {
+            return finish(.failed(error.message))
+        }
+
         // This also keeps the run alive until the child's exit status has been collected.
         if let child, !run.loop.watch(child.output, self) {
             endOutput()
@@ -49,8 +57,10 @@ final class CommandRun: ExternalTask, ReadinessHandler {
     private func arguments() throws(IOError) -> [String] {
         let shell = Environment["SHELL"] ?? "/bin/sh"
         switch command {
-        case .program(let arguments): return arguments
-        case .line(let line): return [shell, "-c", line]
+        case .program(let arguments):
+            return arguments
+        case .line(let line):
+            return [shell, "-c", line]
         case .script(let content):
             let path = "\(Environment["TMPDIR"] ?? "/tmp")/rexec\(UInt64.random(in: 0...UInt64.max))"
             let descriptor = try Files.open(path, O_WRONLY | O_CREAT | O_EXCL, mode: 0o750)
@@ -61,16 +71,28 @@ final class CommandRun: ExternalTask, ReadinessHandler {
         }
     }
 
-    func ready(_ readiness: Readiness) { read() }
+    func ready(_ readiness: Readiness) {
+        read()
+    }
 
     private func read() {
         guard let child else { return }
-        while !outputHasEnded, output.count < Self.pieceSize,
+
+        while !outputHasEnded,
+            output.count < Self.pieceSize,
             let bytes = child.read(most: Self.pieceSize - output.count)
         {
-            if bytes.isEmpty { endOutput() } else { stopTimer() }
-            if !run.hasEnded { output += bytes }
+            if bytes.isEmpty {
+                endOutput()
+            } else {
+                stopTimer()
+            }
+
+            if !run.hasEnded {
+                output += bytes
+            }
         }
+
         handOver()
     }
 
@@ -84,9 +106,12 @@ final class CommandRun: ExternalTask, ReadinessHandler {
         guard mayTell else { return }
         guard output.isEmpty else {
             if !isLate && !outputHasEnded && output.count < Self.pieceSize {
-                if timer == nil { timer = run.loop.schedule(after: Self.pause) { [self] in handOver(isLate: true) } }
+                if timer == nil {
+                    timer = run.loop.schedule(after: Self.pause) { [self] in handOver(isLate: true) }
+                }
                 return
             }
+
             stopTimer()
             mayTell = false
             run.report(.output(output))
@@ -94,14 +119,21 @@ final class CommandRun: ExternalTask, ReadinessHandler {
             return
         }
         guard outputHasEnded, let child else { return }
+
         self.child = nil
         child.collect(on: run.loop) { [self] in finish(.exit($0)) }
     }
 
-    private func stopTimer() { if let timer = timer.take() { run.loop.cancel(timer) } }
+    private func stopTimer() {
+        if let timer = timer.take() {
+            run.loop.cancel(timer)
+        }
+    }
 
     private func finish(_ news: CommandNews) {
-        if let script = script.take() { try? Files.remove(script) }
+        if let script = script.take() {
+            try? Files.remove(script)
+        }
         run.finish(news)
     }
 }
@@ -125,10 +157,15 @@ final class ScriptProbe: ExternalTask, ReadinessHandler {
             let child = try ChildProcess(arguments)
             self.child = child
             run.startTimeout { [self] in timedOut() }
+
             // This also keeps the probe alive until the child's exit status has been collected, even if it is
             // cancelled.
-            if !run.loop.watch(child.output, self) { endOutput() }
-        } catch { run.finish(.critical, error.message) }
+            if !run.loop.watch(child.output, self) {
+                endOutput()
+            }
+        } catch {
+            run.finish(.critical, error.message)
+        }
     }
 
     func cancel() {
@@ -138,14 +175,18 @@ final class ScriptProbe: ExternalTask, ReadinessHandler {
 
     func ready(_ readiness: Readiness) {
         guard let child, !outputHasEnded else { return }
+
         while let bytes = child.read(most: 16 << 10) {
-            if bytes.isEmpty { return endOutput() }
+            if bytes.isEmpty {
+                return endOutput()
+            }
             captured.append(bytes)
         }
     }
 
     private func endOutput() {
         guard let child, !outputHasEnded else { return }
+
         outputHasEnded = true
         run.loop.close(child.output)
         child.collect(on: run.loop) { [self] status in
@@ -161,7 +202,9 @@ final class ScriptProbe: ExternalTask, ReadinessHandler {
     }
 
     private var output: String {
-        if captured.total <= captured.capacity { return captured.text }
+        if captured.total <= captured.capacity {
+            return captured.text
+        }
         return "Captured \(captured.capacity) of \(captured.total) bytes\n...\n\(captured.text)"
     }
 }
@@ -174,13 +217,17 @@ struct OutputBuffer {
     private var kept: [UInt8] = []
 
     /// - Parameter capacity: zero or less is Consul's default.
-    init(capacity: Int) { self.capacity = capacity > 0 ? min(capacity, 16 << 20) : ProbeRequest.defaultOutputSize }
+    init(capacity: Int) {
+        self.capacity = capacity > 0 ? min(capacity, 16 << 20) : ProbeRequest.defaultOutputSize
+    }
 
     mutating func append(_ bytes: some Collection<UInt8>) {
         total += bytes.count
         kept.append(contentsOf: bytes)
         // Trim only at twice the capacity, so that on average each new byte moves only one old byte.
-        if kept.count > capacity * 2 { kept.removeFirst(kept.count - capacity) }
+        if kept.count > capacity * 2 {
+            kept.removeFirst(kept.count - capacity)
+        }
     }
 
     var text: String { String(decoding: kept.suffix(capacity), as: UTF8.self) }

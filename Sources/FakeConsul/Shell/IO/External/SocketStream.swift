@@ -27,8 +27,16 @@ final class SocketStream: ReadinessHandler {
     /// True if the server answered the TLS handshake in plain HTTP.
     private(set) var gotPlainHTTP = false
     var isReady: Bool { session?.isEstablished ?? true }
+
     /// While this is true, nothing is read.
-    var isPaused = false { didSet { if oldValue, !isPaused { loop.later { [weak self] in self?.receive() } } } }
+    var isPaused = false {
+        didSet {
+            if oldValue, !isPaused {
+                loop.later { [weak self] in self?.receive() }
+            }
+        }
+    }
+
     /// Called whenever everything has been sent.
     var onDrained: (() -> Void)?
     var unsent: Int { output.reduce((session?.unsent ?? 0) - sent) { $0 + $1.count } }
@@ -38,15 +46,29 @@ final class SocketStream: ReadinessHandler {
 
     /// Takes ownership of the descriptor.
     init(
-        _ descriptor: Int32, _ kind: Sockets.Kind = .stream, loop: EventLoop, tls session: TLSSession? = nil,
+        _ descriptor: Int32,
+        _ kind: Sockets.Kind = .stream,
+        loop: EventLoop,
+        tls session: TLSSession? = nil,
         _ tell: @escaping (Event) -> Void
-    ) { (self.descriptor, self.kind, self.session, self.loop, self.tell) = (descriptor, kind, session, loop, tell) }
+    ) {
+        self.descriptor = descriptor
+        self.kind = kind
+        self.session = session
+        self.loop = loop
+        self.tell = tell
+    }
 
     func start() {
         peer = SocketAddress(connectedTo: descriptor)
-        if !loop.watch(descriptor, self) { return fail("read", .last) }
+        if !loop.watch(descriptor, self) {
+            return fail("read", .last)
+        }
+
         flush()
-        if session == nil { tell(.ready) }
+        if session == nil {
+            tell(.ready)
+        }
     }
 
     func send(_ bytes: [UInt8]) {
@@ -59,6 +81,7 @@ final class SocketStream: ReadinessHandler {
         } else {
             output.append(bytes)
         }
+
         flush()
     }
 
@@ -68,22 +91,33 @@ final class SocketStream: ReadinessHandler {
         onDrained = { [weak self] in self?.close() }
         session?.sendCloseNotify()
         flush()
-        if descriptor >= 0 { loop.schedule(after: .seconds(300)) { [weak self] in self?.close() } }
+
+        if descriptor >= 0 {
+            loop.schedule(after: .seconds(300)) { [weak self] in self?.close() }
+        }
     }
 
-    func close() { loop.closeOnce(&descriptor) }
+    func close() {
+        loop.closeOnce(&descriptor)
+    }
 
     /// Makes `close` send a RST.
-    func resetsOnClose() { Sockets.resetOnClose(descriptor) }
+    func resetsOnClose() {
+        Sockets.resetOnClose(descriptor)
+    }
 
     func ready(_ readiness: Readiness) {
-        if descriptor >= 0 { flush() }
+        if descriptor >= 0 {
+            flush()
+        }
         receive()
     }
 
     private func flush() {
         write()
-        if unsent == 0 { onDrained?() }
+        if unsent == 0 {
+            onDrained?()
+        }
     }
 
     private func write() {
@@ -92,54 +126,88 @@ final class SocketStream: ReadinessHandler {
                 session.send(output[0])
                 output = []
             }
+
             // Ignore errors here. The next read reports the reason.
-            if descriptor >= 0 { _ = try? session.flush(to: descriptor) }
+            if descriptor >= 0 {
+                _ = try? session.flush(to: descriptor)
+            }
+
             return
         }
+
         while descriptor >= 0, let next = output.first {
             do throws(SystemError) {
                 sent += try Sockets.send(descriptor, next, from: sent)
-                if sent < next.count { continue }
+                if sent < next.count {
+                    continue
+                }
                 output.removeFirst()
                 sent = 0
             } catch {
-                if isPending(error) { return }
+                if isPending(error) {
+                    return
+                }
+
                 output.removeFirst()
                 sent = 0
+
                 // Ignore the error of a stream. Its peer's last bytes can still be read, and say more about the reason.
-                if kind == .datagram { fail("write", error) }
+                if kind == .datagram {
+                    fail("write", error)
+                }
             }
         }
     }
 
     /// True if the socket is not ready, or still connecting.
-    private func isPending(_ error: SystemError) -> Bool { error.isWouldBlock || error.code == ENOTCONN }
+    private func isPending(_ error: SystemError) -> Bool {
+        error.isWouldBlock || error.code == ENOTCONN
+    }
 
     private func receive() {
         for _ in 0..<Self.maxReadsPerTurn {
-            if descriptor < 0 || isPaused { return }
+            if descriptor < 0 || isPaused {
+                return
+            }
+
             do throws(SystemError) {
                 let bytes = try Sockets.receive(descriptor, most: kind == .stream ? 16 << 10 : 1 << 16)
-                if bytes.isEmpty && kind == .stream { return tell(.ended) }
+                if bytes.isEmpty && kind == .stream {
+                    return tell(.ended)
+                }
                 received(bytes)
             } catch {
-                if !isPending(error) { fail("read", error) }
+                if !isPending(error) {
+                    fail("read", error)
+                }
                 return
             }
         }
+
         loop.later { [weak self] in self?.receive() }
     }
 
     private func received(_ bytes: [UInt8]) {
         guard let session else { return tell(.received(bytes)) }
+
         let wasEstablished = session.isEstablished
-        if !wasEstablished && bytes.starts(with: "HTTP/".utf8) { gotPlainHTTP = true }
+        if !wasEstablished && bytes.starts(with: "HTTP/".utf8) {
+            gotPlainHTTP = true
+        }
+
         var meant: [UInt8] = []
         let progress = bytes.withUnsafeBytes { session.receive($0) { meant += $0 } }
         flush()
-        if !wasEstablished && session.isEstablished { tell(.ready) }
-        if !meant.isEmpty && descriptor >= 0 { tell(.received(meant)) }
+
+        if !wasEstablished && session.isEstablished {
+            tell(.ready)
+        }
+        if !meant.isEmpty && descriptor >= 0 {
+            tell(.received(meant))
+        }
+
         guard descriptor >= 0 else { return }
+
         switch progress {
         case .goesOn: break
         case .ended: tell(.ended)

@@ -7,11 +7,14 @@ final class TCPProbe: ExternalTask {
     private let tls: ProbeTLS?
 
     init(_ address: String, _ tls: ProbeTLS?, _ run: TaskRun<ProbeResult>) {
-        (self.address, self.tls, self.run) = (address, tls, run)
+        self.address = address
+        self.tls = tls
+        self.run = run
     }
 
     func start() {
-        run.startTimeout { [self] in fail(run.stream == nil ? run.dialer.timeoutWords : "tls: DialWithDialer timed out")
+        run.startTimeout { [self] in
+            fail(run.stream == nil ? run.dialer.timeoutWords : "tls: DialWithDialer timed out")
         }
         run.connect(to: address, tls, failed: fail) { [weak self] in self?.happened($0) }
     }
@@ -25,7 +28,9 @@ final class TCPProbe: ExternalTask {
         }
     }
 
-    private func fail(_ words: String) { run.finish(.critical, words) }
+    private func fail(_ words: String) {
+        run.finish(.critical, words)
+    }
 }
 
 /// Sends an empty datagram and waits for any answer (Consul's `CheckUDP`). Like Consul, it has no timeout. If the
@@ -34,7 +39,10 @@ final class UDPProbe: ExternalTask {
     let run: TaskRun<ProbeResult>
     private let address: String
 
-    init(_ address: String, _ run: TaskRun<ProbeResult>) { (self.address, self.run) = (address, run) }
+    init(_ address: String, _ run: TaskRun<ProbeResult>) {
+        self.address = address
+        self.run = run
+    }
 
     func start() {
         let fail = { [run] in run.finish(.critical, $0) }
@@ -54,15 +62,20 @@ final class ResolverExchange: ExternalTask {
     private let call: ResolverCall
     private var input: [UInt8] = []
 
-    init(_ call: ResolverCall, _ run: TaskRun<[UInt8]?>) { (self.call, self.run) = (call, run) }
+    init(_ call: ResolverCall, _ run: TaskRun<[UInt8]?>) {
+        self.call = call
+        self.run = run
+    }
 
     func start() {
         let fail = { [run] in run.finish(nil) }
         run.startTimeout(fail)
         let length = UInt16(truncatingIfNeeded: call.message.count)
         run.connect(
-            call.isTCP ? .stream : .datagram, to: call.resolver,
-            sending: call.isTCP ? length.bigEndianBytes + call.message : call.message, failed: { _ in fail() }
+            call.isTCP ? .stream : .datagram,
+            to: call.resolver,
+            sending: call.isTCP ? length.bigEndianBytes + call.message : call.message,
+            failed: { _ in fail() }
         ) { [weak self] event in
             switch event {
             case .ready: break
@@ -75,12 +88,18 @@ final class ResolverExchange: ExternalTask {
     private func received(_ bytes: [UInt8]) {
         guard call.isTCP else {
             // Ignore answers to other queries.
-            if bytes.starts(with: call.message.prefix(2)) { run.finish(bytes) }
+            if bytes.starts(with: call.message.prefix(2)) {
+                run.finish(bytes)
+            }
             return
         }
+
         input += bytes
         guard input.count >= 2 else { return }
+
         let length = Int(input[0]) << 8 | Int(input[1])
-        if input.count >= 2 + length { run.finish(Array(input[2..<(2 + length)])) }
+        if input.count >= 2 + length {
+            run.finish(Array(input[2..<(2 + length)]))
+        }
     }
 }

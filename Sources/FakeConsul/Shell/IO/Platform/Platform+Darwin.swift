@@ -7,9 +7,12 @@ import LibC
 enum Platform {
     /// The paths of the OpenSSL library, newest first: Homebrew's on Apple silicon and on Intel, then MacPorts'.
     static let openSSLNames = [
-        "libssl.3.dylib", "/opt/homebrew/opt/openssl@3/lib/libssl.3.dylib",
-        "/usr/local/opt/openssl@3/lib/libssl.3.dylib", "/opt/local/lib/libssl.3.dylib",
+        "libssl.3.dylib",
+        "/opt/homebrew/opt/openssl@3/lib/libssl.3.dylib",
+        "/usr/local/opt/openssl@3/lib/libssl.3.dylib",
+        "/opt/local/lib/libssl.3.dylib",
     ]
+
     /// The socket option for the idle time before the first keep-alive probe.
     static let keepAliveIdleOption = TCP_KEEPALIVE
     /// Sockets have `SO_NOSIGPIPE` instead.
@@ -23,19 +26,32 @@ enum Platform {
     static var emptySpawnActions: posix_spawn_file_actions_t? { nil }
     static var emptySpawnAttributes: posix_spawnattr_t? { nil }
 
-    static func modificationTime(of status: stat) -> timespec { status.st_mtimespec }
+    static func modificationTime(of status: stat) -> timespec {
+        status.st_mtimespec
+    }
 
     /// The ID that the system gives this machine, or nil.
     static var machineID: String? {
         var text = [CChar](repeating: 0, count: 64)
         var size = text.count - 1
         return sysctlbyname("kern.uuid", &text, &size, nil, 0) == 0
-            ? text.withUnsafeBufferPointer { $0.baseAddress.map { String(cString: $0) } } : nil
+            ? text.withUnsafeBufferPointer { $0.baseAddress.map { String(cString: $0) } }
+            : nil
     }
 
     typealias Thread = pthread_t?
-    static func detach(_ thread: Thread) { if let thread { pthread_detach(thread) } }
-    static func join(_ thread: Thread) { if let thread { pthread_join(thread, nil) } }
+
+    static func detach(_ thread: Thread) {
+        if let thread {
+            pthread_detach(thread)
+        }
+    }
+
+    static func join(_ thread: Thread) {
+        if let thread {
+            pthread_join(thread, nil)
+        }
+    }
 
     /// Opens a non-blocking socket that child processes do not inherit.
     static func socket(_ family: Int32, _ kind: Sockets.Kind) -> Int32 {
@@ -44,24 +60,33 @@ enum Platform {
 
     /// Accepts a connection. Its socket is also non-blocking and not inherited.
     static func accept(
-        _ listener: Int32, _ address: UnsafeMutablePointer<sockaddr>, _ length: UnsafeMutablePointer<socklen_t>
-    ) -> Int32 { prepared(LibC.accept(listener, address, length)) }
+        _ listener: Int32,
+        _ address: UnsafeMutablePointer<sockaddr>,
+        _ length: UnsafeMutablePointer<socklen_t>
+    ) -> Int32 {
+        prepared(LibC.accept(listener, address, length))
+    }
 
     /// Only Linux reports destroyed sockets.
-    static func openSocketReports() -> Int32 { -1 }
+    static func openSocketReports() -> Int32 {
+        -1
+    }
 
     /// Setting an option fails if the client has already reset the connection. Such a socket must not be used: without
     /// `SO_NOSIGPIPE`, the first `send` would kill the process.
     private static func prepared(_ descriptor: Int32) -> Int32 {
         guard descriptor >= 0 else { return descriptor }
+
         var yes: Int32 = 1
-        guard fcntl(descriptor, F_SETFD, FD_CLOEXEC) == 0, fcntl(descriptor, F_SETFL, O_NONBLOCK) == 0,
+        guard fcntl(descriptor, F_SETFD, FD_CLOEXEC) == 0,
+            fcntl(descriptor, F_SETFL, O_NONBLOCK) == 0,
             setsockopt(descriptor, SOL_SOCKET, SO_NOSIGPIPE, &yes, socklen_t(MemoryLayout<Int32>.size)) == 0
         else {
             close(descriptor)
             errno = ECONNABORTED
             return -1
         }
+
         return descriptor
     }
 }
@@ -105,6 +130,7 @@ struct Poller: ~Copyable {
             limit.tv_sec = Int(nanoseconds / 1_000_000_000)
             limit.tv_nsec = Int(nanoseconds % 1_000_000_000)
         }
+
         let found = withUnsafePointer(to: &limit) {
             kevent(descriptor, nil, 0, events, Int32(Self.capacity), nanoseconds == nil ? nil : $0)
         }
@@ -118,16 +144,27 @@ struct Poller: ~Copyable {
 
     private func change(_ watched: Int32, _ filter: Int32, _ flags: Int32, _ token: UInt64) -> Bool {
         var event = kevent(
-            ident: UInt(bitPattern: Int(watched)), filter: Int16(filter), flags: UInt16(flags), fflags: 0, data: 0,
-            udata: UnsafeMutableRawPointer(bitPattern: UInt(token)))
+            ident: UInt(bitPattern: Int(watched)),
+            filter: Int16(filter),
+            flags: UInt16(flags),
+            fflags: 0,
+            data: 0,
+            udata: UnsafeMutableRawPointer(bitPattern: UInt(token))
+        )
+
         return kevent(descriptor, &event, 1, nil, 0, nil) == 0
     }
 
     private static func readiness(_ event: kevent) -> Readiness {
         let ended = Int32(event.flags) & EV_EOF != 0
         // Once a direction has ended, the filter's flags hold the socket's error.
-        if ended && event.fflags != 0 { return .failed }
-        if Int32(event.filter) == EVFILT_READ { return ended ? [.readable, .inputEnded] : .readable }
+        if ended && event.fflags != 0 {
+            return .failed
+        }
+        if Int32(event.filter) == EVFILT_READ {
+            return ended ? [.readable, .inputEnded] : .readable
+        }
+
         // After our own half-close, the other side may still be sending.
         return ended ? [] : .writable
     }

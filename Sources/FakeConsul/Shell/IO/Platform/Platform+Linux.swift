@@ -22,25 +22,44 @@ enum Platform {
     static var emptySpawnActions: posix_spawn_file_actions_t { posix_spawn_file_actions_t() }
     static var emptySpawnAttributes: posix_spawnattr_t { posix_spawnattr_t() }
 
-    static func modificationTime(of status: stat) -> timespec { status.st_mtim }
+    static func modificationTime(of status: stat) -> timespec {
+        status.st_mtim
+    }
 
     /// The ID that the system gives this machine, or nil. Only root can read that of the hardware.
     static var machineID: String? {
-        for path in ["/sys/class/dmi/id/product_uuid", "/etc/machine-id", "/proc/sys/kernel/random/boot_id"] {
-            guard let bytes = try? Files.read(path), let line = bytes.split(separator: 0x0a).first else { continue }
+        for path in [
+            "/sys/class/dmi/id/product_uuid",
+            "/etc/machine-id",
+            "/proc/sys/kernel/random/boot_id",
+        ] {
+            guard let bytes = try? Files.read(path),
+                let line = bytes.split(separator: 0x0a).first
+            else {
+                continue
+            }
+
             let digits = GoText.string(Array(line)).filter { $0 != "-" }
             guard digits.utf8.count == 32 else { continue }
+
             // Written like a UUID.
-            return [0..<8, 8..<12, 12..<16, 16..<20, 20..<32].map {
-                String(digits.dropFirst($0.lowerBound).prefix($0.count))
-            }.joined(separator: "-")
+            return [0..<8, 8..<12, 12..<16, 16..<20, 20..<32]
+                .map { String(digits.dropFirst($0.lowerBound).prefix($0.count)) }
+                .joined(separator: "-")
         }
+
         return nil
     }
 
     typealias Thread = pthread_t
-    static func detach(_ thread: Thread) { pthread_detach(thread) }
-    static func join(_ thread: Thread) { pthread_join(thread, nil) }
+
+    static func detach(_ thread: Thread) {
+        pthread_detach(thread)
+    }
+
+    static func join(_ thread: Thread) {
+        pthread_join(thread, nil)
+    }
 
     /// Opens a non-blocking socket that child processes do not inherit.
     static func socket(_ family: Int32, _ kind: Sockets.Kind) -> Int32 {
@@ -51,11 +70,17 @@ enum Platform {
 
     /// Accepts a connection. Its socket is also non-blocking and not inherited.
     static func accept(
-        _ listener: Int32, _ address: UnsafeMutablePointer<sockaddr>, _ length: UnsafeMutablePointer<socklen_t>
-    ) -> Int32 { cepoll_accept(listener, address, length) }
+        _ listener: Int32,
+        _ address: UnsafeMutablePointer<sockaddr>,
+        _ length: UnsafeMutablePointer<socklen_t>
+    ) -> Int32 {
+        cepoll_accept(listener, address, length)
+    }
 
     /// Opens a socket that reports each TCP socket of this machine that is destroyed. Returns -1 without such reports.
-    static func openSocketReports() -> Int32 { cepoll_socket_reports() }
+    static func openSocketReports() -> Int32 {
+        cepoll_socket_reports()
+    }
 }
 
 /// The kernel's list of watched descriptors: epoll.
@@ -99,10 +124,19 @@ struct Poller: ~Copyable {
 
     private static func readiness(_ events: UInt32) -> Readiness {
         var readiness: Readiness = []
-        if events & EPOLLIN.rawValue != 0 { readiness.insert(.readable) }
-        if events & EPOLLOUT.rawValue != 0 { readiness.insert(.writable) }
-        if events & EPOLLRDHUP.rawValue != 0 { readiness.insert(.inputEnded) }
-        if events & (EPOLLERR.rawValue | EPOLLHUP.rawValue) != 0 { readiness.insert(.failed) }
+        if events & EPOLLIN.rawValue != 0 {
+            readiness.insert(.readable)
+        }
+        if events & EPOLLOUT.rawValue != 0 {
+            readiness.insert(.writable)
+        }
+        if events & EPOLLRDHUP.rawValue != 0 {
+            readiness.insert(.inputEnded)
+        }
+        if events & (EPOLLERR.rawValue | EPOLLHUP.rawValue) != 0 {
+            readiness.insert(.failed)
+        }
+
         return readiness
     }
 }

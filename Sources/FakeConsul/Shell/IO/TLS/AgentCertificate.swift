@@ -5,7 +5,10 @@ package struct AgentCertificate: Sendable {
     /// Both in PEM.
     package let certificate, key: String
 
-    package init(certificate: String, key: String) { (self.certificate, self.key) = (certificate, key) }
+    package init(certificate: String, key: String) {
+        self.certificate = certificate
+        self.key = key
+    }
 
     /// Creates a self-signed authority.
     ///
@@ -15,23 +18,34 @@ package struct AgentCertificate: Sendable {
     ///   - clusterID: the cluster's ID. With the domain, it forms the certificate's URI. Empty for no URI.
     ///   - permittedDomains: the domains that it may sign certificates for; empty for all.
     package static func authority(
-        name: String, days: Int, clusterID: String, domain: String, permittedDomains: [String]
+        name: String,
+        days: Int,
+        clusterID: String,
+        domain: String,
+        permittedDomains: [String]
     ) throws(CryptoError) -> AgentCertificate {
         let (key, publicKey) = newKey()
         do throws(CryptoError) {
             var template = try template(publicKey, days: days == 0 ? 365 : days)
             template.keyUsage = [.certificateSigning, .listSigning, .digitalSignature]
             template.subject = DistinguishedName(
-                ofAuthority: name.isEmpty ? "Consul Agent CA \(decimal(template.serialNumber))" : name)
+                ofAuthority: name.isEmpty ? "Consul Agent CA \(decimal(template.serialNumber))" : name
+            )
             template.isAuthority = true
             template.authorityKeyID = template.subjectKeyID
+
             if !clusterID.isEmpty {
                 template.alternativeNames.uris = [SpiffeID.signing(clusterID: clusterID, domain: domain).uri]
             }
-            if !permittedDomains.isEmpty { template.extraExtensions = [.permitting(permittedDomains)] }
+            if !permittedDomains.isEmpty {
+                template.extraExtensions = [.permitting(permittedDomains)]
+            }
+
             let certificate = try template.signed(by: key, issuer: template.subject)
             return AgentCertificate(certificate: certificate.pem, key: key.pem(with: publicKey))
-        } catch { throw CryptoError("error generating CA certificate: \(error.message)") }
+        } catch {
+            throw CryptoError("error generating CA certificate: \(error.message)")
+        }
     }
 
     /// Creates a key, and a certificate for it that this authority signs.
@@ -39,14 +53,21 @@ package struct AgentCertificate: Sendable {
     /// - Parameter isForServers: true to list the use for servers before that for clients, false for the reverse; nil
     ///   for no uses.
     /// - Throws: Consul's message, also if a client that trusts the authority would reject the certificate.
-    package func sign(name: String, days: Int, dnsNames: [String], ipAddresses: [String], isForServers: Bool?)
-        throws(CryptoError) -> AgentCertificate
-    {
+    package func sign(
+        name: String,
+        days: Int,
+        dnsNames: [String],
+        ipAddresses: [String],
+        isForServers: Bool?
+    ) throws(CryptoError) -> AgentCertificate {
         let signer = try PrivateKey(pem: key)
         let issuer: Certificate
-        do throws(CryptoError) { issuer = try Certificate(pem: certificate) } catch {
+        do throws(CryptoError) {
+            issuer = try Certificate(pem: certificate)
+        } catch {
             throw CryptoError("failed to parse CA: \(error.message)")
         }
+
         let (key, publicKey) = Self.newKey()
         let signed: Certificate
         do throws(CryptoError) {
@@ -60,10 +81,17 @@ package struct AgentCertificate: Sendable {
             guard signer.publicKey == issuer.publicKey else {
                 throw CryptoError("x509: provided PrivateKey doesn't match parent's PublicKey")
             }
+
             signed = try template.signed(by: signer, issuer: issuer.subject)
-        } catch { throw CryptoError("failed to create certificate: \(error.message)") }
+        } catch {
+            throw CryptoError("failed to create certificate: \(error.message)")
+        }
+
         // Consul writes an invalid address into the certificate, and then cannot read it.
-        if ipAddresses.contains(where: { IPAddress($0) == nil }) { throw CryptoError("failed to parse certificate") }
+        if ipAddresses.contains(where: { IPAddress($0) == nil }) {
+            throw CryptoError("failed to parse certificate")
+        }
+
         try signed.verify(against: issuer, at: WallClock().now)
         return AgentCertificate(certificate: signed.pem, key: key.pem(with: publicKey))
     }
@@ -74,9 +102,15 @@ package struct AgentCertificate: Sendable {
         guard (-700_000..<2_900_000).contains(days), now + Int64(days) * 86_400 < 253_402_300_800 else {
             throw CryptoError("asn1: structure error: cannot represent time as GeneralizedTime")
         }
+
         var template = CertificateTemplate(
-            serialNumber: random(16), notBefore: now, notAfter: now + Int64(days) * 86_400, publicKey: key,
-            keyUsage: [.digitalSignature, .keyEncipherment])
+            serialNumber: random(16),
+            notBefore: now,
+            notAfter: now + Int64(days) * 86_400,
+            publicKey: key,
+            keyUsage: [.digitalSignature, .keyEncipherment]
+        )
+
         template.subjectKeyID = try CARoot.keyID(key)
         return template
     }
@@ -86,7 +120,9 @@ package struct AgentCertificate: Sendable {
         return (key, key.publicKey)
     }
 
-    private static func random(_ count: Int) -> [UInt8] { (0..<count).map { _ in .random(in: 0...255) } }
+    private static func random(_ count: Int) -> [UInt8] {
+        (0..<count).map { _ in .random(in: 0...255) }
+    }
 
     /// Formats a number of up to 16 bytes in decimal.
     private static func decimal(_ number: [UInt8]) -> String {
@@ -97,6 +133,7 @@ package struct AgentCertificate: Sendable {
                 (carry, digits[index]) = (carry + digits[index] << 8).quotientAndRemainder(dividingBy: 10)
             }
         }
+
         return digits.reversed().drop { $0 == 0 }.map { "\($0)" }.joined()
     }
 }
@@ -105,13 +142,21 @@ extension DistinguishedName {
     /// The name that Consul gives its authorities.
     fileprivate init(ofAuthority commonName: String) {
         let parts: [(type: UInt64, value: String)] = [
-            (6, "US"), (8, "CA"), (7, "San Francisco"), (9, "101 Second Street"), (17, "94105"), (10, "HashiCorp Inc."),
+            (6, "US"),
+            (8, "CA"),
+            (7, "San Francisco"),
+            (9, "101 Second Street"),
+            (17, "94105"),
+            (10, "HashiCorp Inc."),
             (3, commonName),
         ]
+
         let fields = parts.map { type, value in
             DERWriter.make { $0.objectID(ObjectID(2, 5, 4, type)) } + DERWriter.make { $0.text(value) }
         }
-        let sets = fields.flatMap { field in DERWriter.make { $0.constructed(.set) { $0.value(.sequence, field) } } }
+        let sets = fields.flatMap { field in
+            DERWriter.make { $0.constructed(.set) { $0.value(.sequence, field) } }
+        }
         self.init(der: DERWriter.make { $0.value(.sequence, sets) })
     }
 }
@@ -120,39 +165,58 @@ extension Certificate {
     /// Checks a leaf against its issuer like Go's `x509.Certificate.Verify`. The signature is known to be good.
     fileprivate func verify(against issuer: Certificate, at now: Instant) throws(CryptoError) {
         try requireValid(at: now)
-        guard issuer.isAuthority, issuer.keyUsage.isEmpty || issuer.keyUsage.contains(.certificateSigning) else {
+        guard issuer.isAuthority,
+            issuer.keyUsage.isEmpty || issuer.keyUsage.contains(.certificateSigning)
+        else {
             let reason = "x509: invalid signature: parent certificate cannot sign this kind of certificate"
             throw CryptoError(
                 "x509: certificate signed by unknown authority (possibly because of \(GoQuote.quote(reason)) while "
-                    + "trying to verify candidate authority certificate \(GoQuote.quote(issuer.subject.commonName)))")
+                    + "trying to verify candidate authority certificate \(GoQuote.quote(issuer.subject.commonName)))"
+            )
         }
+
         try issuer.requireValid(at: now)
         let permitted = issuer.permittedDomains
         for name in alternativeNames.dnsNames where !permitted.isEmpty {
-            if permitted.contains(where: { ".\(name)".lowercased().hasSuffix(".\($0)".lowercased()) }) { continue }
+            if permitted.contains(where: { ".\(name)".lowercased().hasSuffix(".\($0)".lowercased()) }) {
+                continue
+            }
+
             throw CryptoError(
                 "x509: a root or intermediate certificate is not authorized to sign for this name: DNS name "
-                    + "\(GoQuote.quote(name)) is not permitted by any constraint")
+                    + "\(GoQuote.quote(name)) is not permitted by any constraint"
+            )
         }
     }
 
     private func requireValid(at now: Instant) throws(CryptoError) {
         let isEarly = now.seconds < notBefore
         guard isEarly || now > Instant(nanoseconds: 0) + .seconds(notAfter) else { return }
-        let (time, limit) = (Timestamp.rfc3339(seconds: now.seconds), isEarly ? notBefore : notAfter)
+
+        let time = Timestamp.rfc3339(seconds: now.seconds)
+        let limit = isEarly ? notBefore : notAfter
         throw CryptoError(
             "x509: certificate has expired or is not yet valid: current time \(time) is "
-                + "\(isEarly ? "before" : "after") \(Timestamp.rfc3339(seconds: limit))")
+                + "\(isEarly ? "before" : "after") \(Timestamp.rfc3339(seconds: limit))"
+        )
     }
 
     /// The domains that the authority may sign certificates for (RFC 5280, 4.2.1.10); empty for all.
     private var permittedDomains: [String] {
         var value = DERReader(extensions[.nameConstraints] ?? [])
-        guard var lists = try? value.read(.sequence), var list = try? lists.read(.explicit(0)) else { return [] }
+        guard var lists = try? value.read(.sequence),
+            var list = try? lists.read(.explicit(0))
+        else {
+            return []
+        }
+
         var domains: [String] = []
         while var entry = try? list.read(.sequence) {
-            if let name = try? entry.read(.implicit(2)).rest { domains.append(String(decoding: name, as: UTF8.self)) }
+            if let name = try? entry.read(.implicit(2)).rest {
+                domains.append(String(decoding: name, as: UTF8.self))
+            }
         }
+
         return domains
     }
 }
@@ -161,8 +225,15 @@ extension CertificateExtension {
     fileprivate static func permitting(_ domains: [String]) -> CertificateExtension {
         let names = domains.map { name in DERWriter.make { $0.value(.implicit(2), Array(name.utf8)) } }
         let value = DERWriter.make { der in
-            der.sequence { $0.constructed(.explicit(0)) { der in for name in names { der.value(.sequence, name) } } }
+            der.sequence {
+                $0.constructed(.explicit(0)) { der in
+                    for name in names {
+                        der.value(.sequence, name)
+                    }
+                }
+            }
         }
+
         return CertificateExtension(id: .nameConstraints, isCritical: true, value: value)
     }
 }

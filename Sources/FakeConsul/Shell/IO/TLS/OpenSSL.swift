@@ -15,12 +15,16 @@ final class OpenSSL: @unchecked Sendable {
     static func load(_ names: [String]) -> Result<OpenSSL, IOError> {
         for name in names {
             guard let library = dlopen(name, RTLD_NOW | RTLD_LOCAL) else { continue }
-            do throws(IOError) { return .success(try OpenSSL(Symbols(library: library, name: name))) } catch {
+            do throws(IOError) {
+                return .success(try OpenSSL(Symbols(library: library, name: name)))
+            } catch {
                 return .failure(error)
             }
         }
+
         return .failure(
-            IOError("TLS needs OpenSSL, and this machine has none: looked for \(names.joined(separator: ", "))"))
+            IOError("TLS needs OpenSSL, and this machine has none: looked for \(names.joined(separator: ", "))")
+        )
     }
 
     // The functions, by type.
@@ -84,6 +88,7 @@ final class OpenSSL: @unchecked Sendable {
         trust = try symbols.find("X509_STORE_add_cert")
         isKeyOfCertificate = try symbols.find("X509_check_private_key")
         publicKey = try symbols.find("X509_get_pubkey")
+
         // OpenSSL 3.0 renamed some functions.
         keyType = try symbols.find("EVP_PKEY_get_base_id", or: "EVP_PKEY_base_id")
         newSession = try symbols.find("SSL_new")
@@ -151,8 +156,11 @@ final class OpenSSL: @unchecked Sendable {
     func lastReason() -> String {
         var reason = ""
         while case let code = nextError(), code != 0 {
-            if let text = errorReason(code) { reason = String(cString: text) }
+            if let text = errorReason(code) {
+                reason = String(cString: text)
+            }
         }
+
         return reason.isEmpty ? "unknown error" : reason
     }
 }

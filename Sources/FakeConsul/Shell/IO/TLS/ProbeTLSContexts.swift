@@ -6,15 +6,25 @@ final class ProbeTLSContexts {
     private let agentSettings: () -> AgentConfiguration.TLS.Listener
     private var known: [ProbeTLS: TLSContext] = [:]
 
-    init(agentSettings: @escaping () -> AgentConfiguration.TLS.Listener = { AgentConfiguration.TLS.Listener() }) {
+    init(
+        agentSettings: @escaping () -> AgentConfiguration.TLS.Listener = {
+            AgentConfiguration.TLS.Listener()
+        }
+    ) {
         self.agentSettings = agentSettings
     }
 
     /// Makes the next connections read the certificate files again, because they may have changed.
-    func forget() { known = [:] }
+    func forget() {
+        known = [:]
+    }
 
     /// Creates the session for a new connection to a host. The settings may have another name for it.
-    func session(_ settings: ProbeTLS, to host: String, protocols: [String]) throws(IOError) -> TLSSession {
+    func session(
+        _ settings: ProbeTLS,
+        to host: String,
+        protocols: [String]
+    ) throws(IOError) -> TLSSession {
         let context = try context(for: settings)
         let name = settings.serverName.isEmpty ? host : settings.serverName
         guard let session = TLSSession.connecting(context, to: name, protocols: protocols) else {
@@ -25,10 +35,17 @@ final class ProbeTLSContexts {
 
     private func context(for settings: ProbeTLS) throws(IOError) -> TLSContext {
         // Clients choose these certificates, so a cache of them would have no limit.
-        if !settings.caCertificates.isEmpty { return try .client(trusting: settings.caCertificates) }
+        if !settings.caCertificates.isEmpty {
+            return try .client(trusting: settings.caCertificates)
+        }
+
         var kind = settings
         kind.serverName = ""
-        if let context = known[kind] { return context }
+
+        if let context = known[kind] {
+            return context
+        }
+
         let agent = settings.usesAgentTLS ? agentSettings() : nil
         let context = try TLSContext.client(agent, verifies: !settings.skipsVerification)
         known[kind] = context
@@ -40,13 +57,16 @@ final class ProbeTLSContexts {
 enum TLSWords {
     /// - Parameter reason: OpenSSL's message.
     static func failure(_ reason: String, _ session: TLSSession) -> String {
-        if let words = verification(session) { return "tls: failed to verify certificate: x509: " + words }
+        if let words = verification(session) {
+            return "tls: failed to verify certificate: x509: " + words
+        }
         if let alert = reason.split(separator: "alert ", maxSplits: 1).last, reason.contains("alert ") {
             return "remote error: tls: " + (alerts[String(alert)] ?? String(alert))
         }
         if reason.contains("wrong version number") || reason.contains("packet length") {
             return "tls: first record does not look like a TLS handshake"
         }
+
         return reason.contains("unexpected eof") ? "EOF" : "tls: " + reason
     }
 
@@ -66,15 +86,22 @@ enum TLSWords {
         let wanted = session.serverName
         let isIP = IPAddress(wanted) != nil
         let valid = isIP ? names?.ipAddresses.map(\.description) ?? [] : names?.dnsNames ?? []
-        if !valid.isEmpty { return "certificate is valid for \(valid.joined(separator: ", ")), not \(wanted)" }
+
+        if !valid.isEmpty {
+            return "certificate is valid for \(valid.joined(separator: ", ")), not \(wanted)"
+        }
+
         return isIP
             ? "cannot validate certificate for \(wanted) because it doesn't contain any IP SANs"
             : "certificate is not valid for any names, but wanted to match \(wanted)"
     }
 
     private static let alerts = [
-        "unknown ca": "unknown certificate authority", "protocol version": "protocol version not supported",
-        "certificate unknown": "unknown certificate", "certificate expired": "expired certificate",
-        "unexpected message": "unexpected message", "no application protocol": "no application protocol",
+        "unknown ca": "unknown certificate authority",
+        "protocol version": "protocol version not supported",
+        "certificate unknown": "unknown certificate",
+        "certificate expired": "expired certificate",
+        "unexpected message": "unexpected message",
+        "no application protocol": "no application protocol",
     ]
 }

@@ -9,10 +9,17 @@ final class TLSContext {
     private(set) var verifies = false
 
     /// Creates a context for accepted connections. With `verify_incoming`, clients must present a certificate.
-    static func server(_ settings: AgentConfiguration.TLS.Listener, _ material: TLSMaterial) throws(IOError)
-        -> TLSContext
-    {
-        let context = try TLSContext(isServer: true, settings, material, needsPeer: settings.verifyIncoming)
+    static func server(
+        _ settings: AgentConfiguration.TLS.Listener,
+        _ material: TLSMaterial
+    ) throws(IOError) -> TLSContext {
+        let context = try TLSContext(
+            isServer: true,
+            settings,
+            material,
+            needsPeer: settings.verifyIncoming
+        )
+
         context.library.setProtocolChoice(context.handle, chooseHTTP1, nil)
         return context
     }
@@ -22,16 +29,22 @@ final class TLSContext {
     /// - Parameter agent: the settings with the certificate to present and the authorities to trust. Without any, the
     ///   machine's authorities are trusted.
     /// - Parameter material: the content of the settings' files, if it is known already.
-    static func client(_ agent: AgentConfiguration.TLS.Listener?, _ material: TLSMaterial? = nil, verifies: Bool)
-        throws(IOError) -> TLSContext
-    {
+    static func client(
+        _ agent: AgentConfiguration.TLS.Listener?,
+        _ material: TLSMaterial? = nil,
+        verifies: Bool
+    ) throws(IOError) -> TLSContext {
         var known = material ?? TLSMaterial()
-        if let agent, material == nil { known = try TLSMaterial(agent) }
+        if let agent, material == nil {
+            known = try TLSMaterial(agent)
+        }
+
         let context = try TLSContext(isServer: false, agent ?? AgentConfiguration.TLS.Listener(), known)
         if agent.map({ $0.caFile.isEmpty && $0.caPath.isEmpty }) ?? true {
             _ = context.library.useDefaultTrust(context.handle)
             context.library.clearErrors()
         }
+
         context.verifies = verifies
         return context
     }
@@ -55,12 +68,16 @@ final class TLSContext {
 
     /// - Parameter needsPeer: true if OpenSSL refuses peers without a trusted certificate.
     private init(
-        isServer: Bool, _ settings: AgentConfiguration.TLS.Listener, _ material: TLSMaterial, needsPeer: Bool = false
+        isServer: Bool,
+        _ settings: AgentConfiguration.TLS.Listener,
+        _ material: TLSMaterial,
+        needsPeer: Bool = false
     ) throws(IOError) {
         let library = try OpenSSL.shared.get()
         guard let handle = library.newContext(isServer ? library.serverMethod() : library.clientMethod()) else {
             throw IOError("cannot set up TLS: \(library.lastReason())")
         }
+
         self.library = library
         self.handle = handle
         let options = OpenSSL.Number.noRenegotiation | OpenSSL.Number.noCompression | OpenSSL.Number.noTickets
@@ -71,12 +88,15 @@ final class TLSContext {
         try limit(to: settings)
         try present(material)
         trust(material.authorities, advertisesAuthorities: needsPeer)
+
         // In a client, OpenSSL must not end the handshake itself. `TLSSession` checks the result, and can say whose
         // certificate it was.
         library.setVerification(handle, needsPeer ? OpenSSL.Number.requirePeerCertificate : 0, nil)
     }
 
-    deinit { library.freeContext(handle) }
+    deinit {
+        library.freeContext(handle)
+    }
 
     // MARK: Settings
 
@@ -88,6 +108,7 @@ final class TLSContext {
         guard library.controlContext(handle, OpenSSL.Number.setLeastVersion, least, nil) == 1 else {
             throw IOError("this machine's OpenSSL does not know \(settings.minVersion)")
         }
+
         let suites = settings.cipherSuites.isEmpty ? ["DEFAULT"] : settings.cipherSuites.map(Self.openSSLName)
         guard library.setCipherList(handle, suites.joined(separator: ":") + ":@SECLEVEL=0") == 1 else {
             throw IOError("this machine's OpenSSL knows none of the TLS cipher suites: \(library.lastReason())")
@@ -98,8 +119,12 @@ final class TLSContext {
     static func openSSLName(ofSuite name: String) -> String {
         let parts = name.split(separator: "_")
         guard parts.count > 5, parts[0] == "TLS", parts[3] == "WITH" else { return name }
+
         let front = "\(parts[1])-\(parts[2])-"
-        if parts[4] == "CHACHA20" { return front + "CHACHA20-POLY1305" }
+        if parts[4] == "CHACHA20" {
+            return front + "CHACHA20-POLY1305"
+        }
+
         let rest = parts[6...].filter { $0 != "CBC" }.joined(separator: "-")
         return front + "AES\(parts[5])-\(rest)"
     }
@@ -107,6 +132,7 @@ final class TLSContext {
     /// Sets the certificate to present to peers.
     private func present(_ material: TLSMaterial) throws(IOError) {
         guard let first = material.chain.first else { return }
+
         let prefix = "Failed to load cert/key pair: "
         let own = try certificate(first, prefix)
         defer { library.freeCertificate(own) }
@@ -115,6 +141,7 @@ final class TLSContext {
             throw IOError(prefix + "tls: failed to parse private key")
         }
         defer { library.freeKey(key) }
+
         if library.isKeyOfCertificate(own, key) != 1 {
             library.clearErrors()
             let publicKey = library.publicKey(own)
@@ -123,16 +150,25 @@ final class TLSContext {
             let what = isOfSameType ? "private key does not match" : "private key type does not match"
             throw IOError(prefix + "tls: \(what) public key" + (isOfSameType ? "" : " type"))
         }
+
         guard library.useCertificate(handle, own) == 1, library.useKey(handle, key) == 1 else {
             throw IOError(prefix + library.lastReason())
         }
+
         for bytes in material.chain.dropFirst() {
             let between = try certificate(bytes, prefix)
             // The context holds its own reference to a certificate of the chain.
             let added = library.controlContext(
-                handle, OpenSSL.Number.addChainCertificate, 1, UnsafeMutableRawPointer(between))
+                handle,
+                OpenSSL.Number.addChainCertificate,
+                1,
+                UnsafeMutableRawPointer(between)
+            )
+
             library.freeCertificate(between)
-            if added != 1 { throw IOError(prefix + library.lastReason()) }
+            if added != 1 {
+                throw IOError(prefix + library.lastReason())
+            }
         }
     }
 
@@ -142,9 +178,12 @@ final class TLSContext {
             // Like Go, skip certificates that cannot be parsed.
             guard let authority = decode(bytes, with: library.decodeCertificate) else { continue }
             _ = library.trust(store, authority)
-            if advertisesAuthorities { _ = library.nameClientAuthority(handle, authority) }
+            if advertisesAuthorities {
+                _ = library.nameClientAuthority(handle, authority)
+            }
             library.freeCertificate(authority)
         }
+
         library.clearErrors()
     }
 
@@ -168,18 +207,22 @@ final class TLSContext {
     /// Chooses HTTP/1.1 from a client's offer. Refuses clients that offer only other protocols.
     private static let chooseHTTP1: OpenSSL.ProtocolChoice = { _, chosen, chosenLength, offered, offeredLength, _ in
         guard let offered, let chosen, let chosenLength else { return OpenSSL.Number.protocolRefused }
+
         let offers = UnsafeBufferPointer(start: offered, count: Int(offeredLength))
         var start = 0
         while start < offers.count {
             let length = Int(offers[start])
             guard start + 1 + length <= offers.count else { break }
+
             if offers[(start + 1)..<(start + 1 + length)].elementsEqual("http/1.1".utf8) {
                 chosen.pointee = offered + start + 1
                 chosenLength.pointee = UInt8(length)
                 return OpenSSL.Number.protocolChosen
             }
+
             start += 1 + length
         }
+
         return OpenSSL.Number.protocolRefused
     }
 }
@@ -198,9 +241,11 @@ final class TLSAcceptor {
     /// The certificate from the servers that `context` has.
     private var issued: AutoTLSCertificate?
 
-    init(_ settings: AgentConfiguration.TLS.Listener, timeout: Duration, autoTLS: (() -> AutoTLSCertificate?)? = nil)
-        throws(IOError)
-    {
+    init(
+        _ settings: AgentConfiguration.TLS.Listener,
+        timeout: Duration,
+        autoTLS: (() -> AutoTLSCertificate?)? = nil
+    ) throws(IOError) {
         self.timeout = timeout
         self.settings = settings
         self.autoTLS = autoTLS
@@ -217,11 +262,14 @@ final class TLSAcceptor {
         issued = nil
     }
 
-    private static func readFiles(_ settings: AgentConfiguration.TLS.Listener, needsCertificate: Bool) throws(IOError)
-        -> TLSMaterial
-    {
+    private static func readFiles(
+        _ settings: AgentConfiguration.TLS.Listener,
+        needsCertificate: Bool
+    ) throws(IOError) -> TLSMaterial {
         var settings = settings
-        if !needsCertificate { settings.verifyIncoming = false }
+        if !needsCertificate {
+            settings.verifyIncoming = false
+        }
         return try TLSMaterial(settings)
     }
 
@@ -231,9 +279,12 @@ final class TLSAcceptor {
         if current != issued {
             issued = current
             var material = files
-            if let current { material.add(current) }
+            if let current {
+                material.add(current)
+            }
             context = (try? .server(settings, material)) ?? context
         }
+
         return .accepting(context)
     }
 

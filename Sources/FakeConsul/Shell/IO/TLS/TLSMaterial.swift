@@ -21,15 +21,23 @@ struct TLSMaterial: Sendable {
 
     init(_ settings: AgentConfiguration.TLS.Listener) throws(IOError) {
         if !settings.certFile.isEmpty && !settings.keyFile.isEmpty {
-            do throws(IOError) { try readPair(settings.certFile, settings.keyFile) } catch {
+            do throws(IOError) {
+                try readPair(settings.certFile, settings.keyFile)
+            } catch {
                 throw IOError("Failed to load cert/key pair: \(error.message)")
             }
         }
-        for file in try Self.authorityFiles(settings) { try readAuthorities(file) }
+
+        for file in try Self.authorityFiles(settings) {
+            try readAuthorities(file)
+        }
+
         if settings.verifyIncoming && authorities.isEmpty {
             throw IOError("VerifyIncoming set but no CA certificates were provided")
         }
-        if settings.verifyIncoming && chain.isEmpty { throw IOError(Self.missingPair) }
+        if settings.verifyIncoming && chain.isEmpty {
+            throw IOError(Self.missingPair)
+        }
         if settings.verifyOutgoing && authorities.isEmpty {
             throw IOError("VerifyOutgoing set but no CA certificates were provided")
         }
@@ -50,16 +58,23 @@ struct TLSMaterial: Sendable {
 
     /// Reads the files that Consul's own commands got for their requests. The messages are those of its API package.
     init(ofClient settings: AgentConfiguration.TLS.Listener) throws(IOError) {
-        if !settings.certFile.isEmpty { try readPair(settings.certFile, settings.keyFile) }
+        if !settings.certFile.isEmpty {
+            try readPair(settings.certFile, settings.keyFile)
+        }
+
         let isFolder = settings.caFile.isEmpty
         if isFolder, !settings.caPath.isEmpty, access(settings.caPath, F_OK) != 0 {
             throw IOError("lstat \(settings.caPath): no such file or directory")
         }
+
         for file in try Self.authorityFiles(settings) {
             let text: String
-            do throws(IOError) { text = try Self.read(file) } catch {
+            do throws(IOError) {
+                text = try Self.read(file)
+            } catch {
                 throw IOError("Error loading \(isFolder ? "file from CAPath" : "CA File"): \(error.message)")
             }
+
             guard add(authoritiesIn: text) else {
                 throw IOError("Error loading CA \(isFolder ? "Path" : "File"): Couldn't parse PEM in: \(file)")
             }
@@ -69,9 +84,13 @@ struct TLSMaterial: Sendable {
     /// Returns when the configured certificate ends, in seconds since 1970; nil if there is none, or it is invalid.
     static func certificateEnd(_ settings: AgentConfiguration.TLS.Listener) -> Int64? {
         var material = TLSMaterial()
-        guard !settings.certFile.isEmpty, (try? material.readPair(settings.certFile, settings.keyFile)) != nil,
+        guard !settings.certFile.isEmpty,
+            (try? material.readPair(settings.certFile, settings.keyFile)) != nil,
             let certificate = try? Certificate(der: material.chain[0])
-        else { return nil }
+        else {
+            return nil
+        }
+
         return certificate.notAfter
     }
 
@@ -81,18 +100,24 @@ struct TLSMaterial: Sendable {
         var refusals: [String] = []
         for settings in [tls.grpc, tls.https, tls.internalRPC] {
             for refusal in Self.refusals(of: settings) where !refusals.contains(refusal) {
-                if refusal == missingPair && configuration.isGivenCertificates { continue }
+                if refusal == missingPair && configuration.isGivenCertificates {
+                    continue
+                }
                 refusals.append(refusal)
             }
         }
+
         return refusals
     }
 
     /// Returns several refusals, so that a missing certificate does not hide a missing authority.
     private static func refusals(of settings: AgentConfiguration.TLS.Listener) -> [String] {
-        var (pair, authorities) = (AgentConfiguration.TLS.Listener(), AgentConfiguration.TLS.Listener())
-        (pair.certFile, pair.keyFile) = (settings.certFile, settings.keyFile)
-        (authorities.caFile, authorities.caPath) = (settings.caFile, settings.caPath)
+        var pair = AgentConfiguration.TLS.Listener()
+        var authorities = AgentConfiguration.TLS.Listener()
+        pair.certFile = settings.certFile
+        pair.keyFile = settings.keyFile
+        authorities.caFile = settings.caFile
+        authorities.caPath = settings.caPath
         let found = [pair, authorities].compactMap(refusal)
         return found.isEmpty ? [refusal(of: settings)].compactMap { $0 } : found
     }
@@ -101,7 +126,9 @@ struct TLSMaterial: Sendable {
         do throws(IOError) {
             _ = try TLSMaterial(settings)
             return nil
-        } catch { return error.message }
+        } catch {
+            return error.message
+        }
     }
 
     private static let missingPair =
@@ -114,59 +141,92 @@ struct TLSMaterial: Sendable {
         let certBlocks = PEMBlock.blocks(in: try Self.read(certFile))
         let keyBlocks = PEMBlock.blocks(in: try Self.read(keyFile))
         chain = certBlocks.filter { $0.type == "CERTIFICATE" }.map(\.bytes)
-        if chain.isEmpty { throw Self.noCertificate(certBlocks.map(\.type)) }
+
+        if chain.isEmpty {
+            throw Self.noCertificate(certBlocks.map(\.type))
+        }
+
         let isKey: (PEMBlock) -> Bool = { $0.type == "PRIVATE KEY" || $0.type.hasSuffix(" PRIVATE KEY") }
         guard let found = keyBlocks.first(where: isKey) else { throw Self.noKey(keyBlocks.map(\.type)) }
         key = found.bytes
     }
 
     private static func noCertificate(_ types: [String]) -> IOError {
-        if types.isEmpty { return IOError("tls: failed to find any PEM data in certificate input") }
+        if types.isEmpty {
+            return IOError("tls: failed to find any PEM data in certificate input")
+        }
+
         if types.count == 1 && types[0].hasSuffix("PRIVATE KEY") {
             return IOError(
                 "tls: failed to find certificate PEM data in certificate input, but did find a private key; PEM inputs "
-                    + "may have been switched")
+                    + "may have been switched"
+            )
         }
+
         return IOError(
             "tls: failed to find \"CERTIFICATE\" PEM block in certificate input after skipping PEM blocks of the "
-                + "following types: [\(types.joined(separator: " "))]")
+                + "following types: [\(types.joined(separator: " "))]"
+        )
     }
 
     private static func noKey(_ types: [String]) -> IOError {
-        if types.isEmpty { return IOError("tls: failed to find any PEM data in key input") }
+        if types.isEmpty {
+            return IOError("tls: failed to find any PEM data in key input")
+        }
         if types == ["CERTIFICATE"] {
             return IOError("tls: found a certificate rather than a key in the PEM for the private key")
         }
+
         return IOError(
             "tls: failed to find PEM block with type ending in \"PRIVATE KEY\" in key input after skipping PEM blocks "
-                + "of the following types: [\(types.joined(separator: " "))]")
+                + "of the following types: [\(types.joined(separator: " "))]"
+        )
     }
 
     // MARK: Trusted authorities
 
     /// Returns the configured file, or all files in the configured directory and its subdirectories.
     private static func authorityFiles(_ settings: AgentConfiguration.TLS.Listener) throws(IOError) -> [String] {
-        if !settings.caFile.isEmpty { return [settings.caFile] }
-        if settings.caPath.isEmpty { return [] }
+        if !settings.caFile.isEmpty {
+            return [settings.caFile]
+        }
+        if settings.caPath.isEmpty {
+            return []
+        }
+
         var files: [String] = []
         try collect(settings.caPath, depth: 0, into: &files)
-        if files.isEmpty { throw IOError("Error loading from CAPath: no CAs found") }
+
+        if files.isEmpty {
+            throw IOError("Error loading from CAPath: no CAs found")
+        }
+
         return files
     }
 
     private static func collect(_ path: String, depth: Int, into files: inout [String]) throws(IOError) {
         guard Files.isDirectory(path) else { return files.append(path) }
+
         for name in try Files.names(in: path) where files.count < mostFiles && depth < maxFolderDepth {
-            try collect(path.hasSuffix("/") ? path + name : path + "/" + name, depth: depth + 1, into: &files)
+            try collect(
+                path.hasSuffix("/") ? path + name : path + "/" + name,
+                depth: depth + 1,
+                into: &files
+            )
         }
     }
 
     private mutating func readAuthorities(_ file: String) throws(IOError) {
         let text: String
-        do throws(IOError) { text = try Self.read(file) } catch {
+        do throws(IOError) {
+            text = try Self.read(file)
+        } catch {
             throw IOError("Error loading from \(file): \(error.message)")
         }
-        if !add(authoritiesIn: text) { throw IOError("failed to parse PEM \(text)") }
+
+        if !add(authoritiesIn: text) {
+            throw IOError("failed to parse PEM \(text)")
+        }
     }
 
     /// Returns false if the text has no certificate.
@@ -177,8 +237,14 @@ struct TLSMaterial: Sendable {
     }
 
     private static func read(_ path: String) throws(IOError) -> String {
-        guard let bytes = try Files.read(path) else { throw IOError("open \(path): no such file or directory") }
-        if bytes.count > maxFileSize { throw IOError("read \(path): file too large") }
+        guard let bytes = try Files.read(path) else {
+            throw IOError("open \(path): no such file or directory")
+        }
+
+        if bytes.count > maxFileSize {
+            throw IOError("read \(path): file too large")
+        }
+
         return String(decoding: bytes, as: UTF8.self)
     }
 }

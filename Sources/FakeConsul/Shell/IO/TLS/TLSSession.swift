@@ -39,15 +39,22 @@ final class TLSSession {
     /// - Parameters:
     ///   - serverName: the name to request and to expect in the certificate. Empty for none.
     ///   - protocols: the protocols to offer, in order of preference (ALPN).
-    static func connecting(_ context: TLSContext, to serverName: String, protocols: [String] = []) -> TLSSession? {
+    static func connecting(
+        _ context: TLSContext,
+        to serverName: String,
+        protocols: [String] = []
+    ) -> TLSSession? {
         guard let session = TLSSession(context) else { return nil }
+
         let library = context.library
         library.setConnecting(session.handle)
         session.expect(serverName)
+
         if !protocols.isEmpty {
             let list = protocols.flatMap { [UInt8(clamping: $0.utf8.count)] + $0.utf8.prefix(255) }
             _ = library.setProtocols(session.handle, list, UInt32(list.count))
         }
+
         _ = session.continueHandshake()
         session.collect()
         return session
@@ -62,22 +69,30 @@ final class TLSSession {
             library.freeSession(handle)
             return nil
         }
+
         // The session owns both buffers now.
         library.setBuffers(handle, incoming, outgoing)
-        (self.context, self.handle, self.incoming, self.outgoing) = (context, handle, incoming, outgoing)
+        self.context = context
+        self.handle = handle
+        self.incoming = incoming
+        self.outgoing = outgoing
     }
 
-    deinit { context.library.freeSession(handle) }
+    deinit {
+        context.library.freeSession(handle)
+    }
 
     private func expect(_ serverName: String) {
         self.serverName = serverName
         guard !serverName.isEmpty else { return }
+
         let library = context.library
         let rules = library.verificationRules(handle)
         if IPAddress(serverName) != nil {
             _ = library.verifyIP(rules, serverName)
             return
         }
+
         _ = library.verifyName(rules, serverName, serverName.utf8.count)
         var name = Array(serverName.utf8CString)
         _ = library.controlSession(handle, OpenSSL.Number.setServerName, 0, &name)
@@ -93,11 +108,13 @@ final class TLSSession {
         defer { library.freeCertificate(certificate) }
         let count = library.encodeCertificate(certificate, nil)
         guard count > 0 else { return nil }
+
         var bytes = [UInt8](repeating: 0, count: Int(count))
         bytes.withUnsafeMutableBufferPointer { room in
             var position = room.baseAddress
             _ = library.encodeCertificate(certificate, &position)
         }
+
         return bytes
     }
 
@@ -105,28 +122,39 @@ final class TLSSession {
 
     /// Decrypts bytes from the socket, and passes the result to `take`.
     func receive(_ bytes: UnsafeRawBufferPointer, _ take: (UnsafeRawBufferPointer) -> Void) -> Progress {
-        guard !hasFailed, bytes.count <= Int(Int32.max) else { return .failed("tls: connection has failed") }
+        guard !hasFailed,
+            bytes.count <= Int(Int32.max)
+        else {
+            return .failed("tls: connection has failed")
+        }
+
         let library = context.library
         library.clearErrors()
+
         if !bytes.isEmpty {
             let taken = library.writeBuffer(incoming, bytes.baseAddress, Int32(bytes.count))
             guard taken == Int32(bytes.count) else { return fail("tls: out of memory") }
         }
         defer { collect() }
+
         if !isEstablished {
             let progress = continueHandshake()
             guard isEstablished else { return progress }
         }
+
         return read(take)
     }
 
     private func continueHandshake() -> Progress {
         let result = context.library.handshake(handle)
         if result == 1 {
-            if verificationResult != 0 { return fail("certificate verify failed") }
+            if verificationResult != 0 {
+                return fail("certificate verify failed")
+            }
             isEstablished = true
             return .goesOn
         }
+
         return progress(after: result)
     }
 
@@ -161,6 +189,7 @@ final class TLSSession {
     /// lost.
     func send(_ bytes: [UInt8]) {
         guard isEstablished, !hasFailed, !hasSentCloseNotify, !bytes.isEmpty else { return }
+
         let library = context.library
         library.clearErrors()
         bytes.withUnsafeBytes { all in
@@ -172,9 +201,11 @@ final class TLSSession {
                     hasFailed = true
                     break
                 }
+
                 rest = rest.dropFirst(Int(count))
             }
         }
+
         collect()
     }
 
@@ -192,11 +223,16 @@ final class TLSSession {
     /// Sends as much of `output` as the socket accepts. Returns true if everything has been sent.
     func flush(to descriptor: Int32) throws(SystemError) -> Bool {
         while unsent > 0 {
-            do throws(SystemError) { sent += try Sockets.send(descriptor, output, from: sent) } catch {
-                if error.isWouldBlock { return false }
+            do throws(SystemError) {
+                sent += try Sockets.send(descriptor, output, from: sent)
+            } catch {
+                if error.isWouldBlock {
+                    return false
+                }
                 throw error
             }
         }
+
         sent = 0
         output = []
         return true
@@ -207,10 +243,12 @@ final class TLSSession {
         let library = context.library
         let count = library.pendingInBuffer(outgoing)
         guard count > 0, count <= Int(Int32.max) else { return }
+
         if sent > output.count / 2 {
             output.removeFirst(sent)
             sent = 0
         }
+
         let start = output.count
         output.append(contentsOf: repeatElement(0, count: count))
         let moved = output.withUnsafeMutableBytes { room in

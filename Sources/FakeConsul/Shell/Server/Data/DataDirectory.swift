@@ -39,37 +39,56 @@ final class DataDirectory {
     func ingestPeersFile(into plan: inout AgentPlan) throws(IOError) {
         let file = try read(PeersFile.name)
         let isFirstStart = try read(PeersFile.infoName) == nil
-        if isFirstStart { try carryOut(.write(.data, id: PeersFile.infoName, Array(PeersFile.info.utf8))) }
+        if isFirstStart {
+            try carryOut(.write(.data, id: PeersFile.infoName, Array(PeersFile.info.utf8)))
+        }
+
         guard let file else { return }
+
         if isFirstStart {
             plan.peersFile = .ignored
         } else {
             let changes: (log: DurableChange, mark: LocalFile)
-            do throws(FormatError) { changes = try plan.recover(from: file) } catch {
+            do throws(FormatError) {
+                changes = try plan.recover(from: file)
+            } catch {
                 throw IOError("Error starting agent: \(error.message)")
             }
+
             try keep(changes.log)
             try carryOut(changes.mark)
         }
+
         try carryOut(.remove(.data, id: PeersFile.name))
     }
 
     /// The stored state of a real Consul, which we cannot read: its Raft log and snapshots.
     var foreignFiles: [String] {
-        ["raft/raft.db", "raft/wal", "raft/snapshots"].map { path + "/" + $0 }.filter { access($0, F_OK) == 0 }
+        ["raft/raft.db", "raft/wal", "raft/snapshots"]
+            .map { path + "/" + $0 }
+            .filter { access($0, F_OK) == 0 }
     }
 
     /// Stores a change. Log records are buffered until `flush`.
-    func keep(_ change: DurableChange) throws(IOError) { try raft?.keep(change) }
+    func keep(_ change: DurableChange) throws(IOError) {
+        try raft?.keep(change)
+    }
 
     func replace(snapshot: [UInt8]?, records: [[UInt8]]) throws(IOError) {
-        if let snapshot { return try keep(.replace(snapshot: snapshot, records: records)) }
+        if let snapshot {
+            return try keep(.replace(snapshot: snapshot, records: records))
+        }
+
         try raft?.wipe()
-        for record in records { try keep(.append(record)) }
+        for record in records {
+            try keep(.append(record))
+        }
     }
 
     /// Writes the buffered records. Must be called before any answer that depends on them is sent.
-    func flush() throws(IOError) { try raft?.flush() }
+    func flush() throws(IOError) {
+        try raft?.flush()
+    }
 
     /// Deletes all stored data except the agent's ID.
     func wipe() throws(IOError) {
@@ -77,7 +96,9 @@ final class DataDirectory {
         try removeRegistrations()
     }
 
-    func close() { raft.take()?.close() }
+    func close() {
+        raft.take()?.close()
+    }
 
     /// Returns the stored ID of the agent. If there is none, creates and stores one
     /// (`consul agent/nodeid.go newNodeIDFromConfig`).
@@ -88,15 +109,22 @@ final class DataDirectory {
             let isSpace: (UInt8) -> Bool = { $0 == 0x20 || (9...13).contains($0) }
             let text = bytes.drop(while: isSpace).reversed().drop(while: isSpace).reversed()
             let id = GoText.string(Array(text)).lowercased()
-            do throws(FormatError) { _ = try UUIDText.parse(id) } catch {
+            do throws(FormatError) {
+                _ = try UUIDText.parse(id)
+            } catch {
                 throw IOError("failed to setup node ID: NodeID in \(file) is invalid: \(error.message)")
             }
+
             return id
         }
+
         let id = make()
-        do throws(IOError) { try keep(nodeID: id) } catch {
+        do throws(IOError) {
+            try keep(nodeID: id)
+        } catch {
             throw IOError("failed to setup node ID: failed to write NodeID to disk: \(error.message)")
         }
+
         return id
     }
 
@@ -113,7 +141,11 @@ final class DataDirectory {
                 files[folder][name] = try Files.read(path(of: folder) + "/" + name)
             }
         }
-        for name in Self.kept { files[.data][name] = try read(name) }
+
+        for name in Self.kept {
+            files[.data][name] = try read(name)
+        }
+
         return files
     }
 
@@ -121,7 +153,9 @@ final class DataDirectory {
     private static let kept = [AgentTokens.fileName, LogFormat.mark, PeersFile.markName]
 
     /// Returns the content of a file in the directory itself, or nil if there is no such file.
-    func read(_ name: String) throws(IOError) -> [UInt8]? { try Files.read(path + "/" + name) }
+    func read(_ name: String) throws(IOError) -> [UInt8]? {
+        try Files.read(path + "/" + name)
+    }
 
     /// Writes or removes a file. Files are not synced to the disk. Consul syncs those of services and checks, but here
     /// that would block all other requests.
@@ -129,16 +163,26 @@ final class DataDirectory {
         switch file {
         case .write(let folder, let id, let content):
             try Files.makeDirectories(path(of: folder), mode: 0o700)
-            try Files.replace(path(of: folder) + "/" + folder.fileName(of: id), with: content, syncs: false)
-        case .remove(let folder, let id): try Files.remove(path(of: folder) + "/" + folder.fileName(of: id))
+            try Files.replace(
+                path(of: folder) + "/" + folder.fileName(of: id),
+                with: content,
+                syncs: false
+            )
+        case .remove(let folder, let id):
+            try Files.remove(path(of: folder) + "/" + folder.fileName(of: id))
         }
     }
 
     func removeRegistrations() throws(IOError) {
         for folder in [.services, .checks, .checkState, .serf] as [LocalFile.Folder] {
-            for name in try names(in: folder) { try Files.remove(path(of: folder) + "/" + name) }
+            for name in try names(in: folder) {
+                try Files.remove(path(of: folder) + "/" + name)
+            }
         }
-        for name in Self.kept { try carryOut(.remove(.data, id: name)) }
+
+        for name in Self.kept {
+            try carryOut(.remove(.data, id: name))
+        }
     }
 
     /// Returns the names of the files in a folder, sorted by bytes. Incomplete files are left out.
@@ -149,5 +193,7 @@ final class DataDirectory {
         }
     }
 
-    private func path(of folder: LocalFile.Folder) -> String { path + "/" + folder.rawValue }
+    private func path(of folder: LocalFile.Folder) -> String {
+        path + "/" + folder.rawValue
+    }
 }

@@ -35,17 +35,22 @@ final class RaftFiles {
         }
     }
 
-    deinit { close() }
+    deinit {
+        close()
+    }
 
     /// Reads the stored state, and opens the log for new records.
     func open() throws(IOError) -> DurableState {
         let snapshot = try readSnapshot()
         guard let file = try Files.read(logPath) else {
             // The log is created before the first snapshot.
-            if snapshot != nil { throw IOError("\(logPath) is missing") }
+            if snapshot != nil {
+                throw IOError("\(logPath) is missing")
+            }
             try beginLog(with: [])
             return DurableState()
         }
+
         let state = try read(file, snapshot)
         log = try Files.open(logPath, O_WRONLY | O_APPEND)
         return state
@@ -54,32 +59,50 @@ final class RaftFiles {
     private func read(_ file: [UInt8], _ snapshot: [UInt8]?) throws(IOError) -> DurableState {
         try require(Self.logHeader, of: file, logPath)
         var builder: DurableStateBuilder
-        do throws(FormatError) { builder = try DurableStateBuilder(snapshot: snapshot) } catch {
+        do throws(FormatError) {
+            builder = try DurableStateBuilder(snapshot: snapshot)
+        } catch {
             throw broken(snapshotPath, error)
         }
+
         let end: Int
         let state: DurableState
         do throws(FormatError) {
             end = try LogFrames.read(file, from: Self.logHeader.count) { (record, position) throws(FormatError) in
-                do throws(FormatError) { try builder.add(record) } catch {
+                do throws(FormatError) {
+                    try builder.add(record)
+                } catch {
                     throw FormatError("record at byte \(position): \(error.message)")
                 }
             }
+
             state = try builder.finish()
-        } catch { throw broken(logPath, error) }
+        } catch {
+            throw broken(logPath, error)
+        }
+
         cutBytes = file.count - end
-        if cutBytes > 0 { guard truncate(logPath, off_t(end)) == 0 else { throw .last("truncate", logPath) } }
+        if cutBytes > 0 {
+            guard truncate(logPath, off_t(end)) == 0 else { throw .last("truncate", logPath) }
+        }
+
         return state
     }
 
     private func readSnapshot() throws(IOError) -> [UInt8]? {
         guard let file = try Files.read(snapshotPath) else { return nil }
+
         try require(Self.snapshotHeader, of: file, snapshotPath)
         var snapshot: [UInt8]?
         do throws(FormatError) {
-            let end = try LogFrames.read(file, from: Self.snapshotHeader.count) { (record, _) in snapshot = record }
+            let end = try LogFrames.read(file, from: Self.snapshotHeader.count) { (record, _) in
+                snapshot = record
+            }
             guard snapshot != nil, end == file.count else { throw FormatError("its checksum is wrong") }
-        } catch { throw broken(snapshotPath, error) }
+        } catch {
+            throw broken(snapshotPath, error)
+        }
+
         return snapshot
     }
 
@@ -95,7 +118,8 @@ final class RaftFiles {
     /// Stores a change. Log records are buffered until `flush`, snapshots are written at once.
     func keep(_ change: DurableChange) throws(IOError) {
         switch change {
-        case .append(let record): LogFrames.append(record, to: &pending)
+        case .append(let record):
+            LogFrames.append(record, to: &pending)
         case .replace(let snapshot, let records):
             try flush()
             var file = Self.snapshotHeader
@@ -108,8 +132,13 @@ final class RaftFiles {
 
     func flush() throws(IOError) {
         guard !pending.isEmpty, log >= 0 else { return }
+
         try Files.write(log, pending, logPath)
-        if pending.capacity > 1 << 16 { pending = [] } else { pending.removeAll(keepingCapacity: true) }
+        if pending.capacity > 1 << 16 {
+            pending = []
+        } else {
+            pending.removeAll(keepingCapacity: true)
+        }
     }
 
     func wipe() throws(IOError) {
@@ -120,17 +149,28 @@ final class RaftFiles {
 
     private func beginLog(with records: [[UInt8]]) throws(IOError) {
         var file = Self.logHeader
-        for record in records { LogFrames.append(record, to: &file) }
+        for record in records {
+            LogFrames.append(record, to: &file)
+        }
+
         try Files.replace(logPath, with: file, syncs: true)
         let new = try Files.open(logPath, O_WRONLY | O_APPEND)
-        if log >= 0 { closeDescriptor(log) }
+        if log >= 0 {
+            closeDescriptor(log)
+        }
+
         log = new
     }
 
     /// Releases the directory. Buffered records must have been flushed.
     func close() {
-        if log >= 0 { closeDescriptor(log) }
-        if lock >= 0 { Files.closeLocked(lock) }
+        if log >= 0 {
+            closeDescriptor(log)
+        }
+        if lock >= 0 {
+            Files.closeLocked(lock)
+        }
+
         log = -1
         lock = -1
     }

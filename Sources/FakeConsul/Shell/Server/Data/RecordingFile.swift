@@ -17,11 +17,15 @@ final class RecordingFile {
         }
     }
 
-    deinit { Files.closeLocked(descriptor) }
+    deinit {
+        Files.closeLocked(descriptor)
+    }
 
     /// Opens the file that the settings name. Returns nil if they name none.
     static func open(_ settings: AgentConfiguration.Simulation) throws(IOError) -> RecordingTarget? {
-        if settings.recording.isEmpty { return nil }
+        if settings.recording.isEmpty {
+            return nil
+        }
         let file = try RecordingFile(settings.recording)
         let limit = max(1, min(settings.recordingLimit, 1 << 20)) << 20
         return RecordingTarget(limit: limit, keepsTokens: settings.recordsTokens, write: file.write)
@@ -29,16 +33,22 @@ final class RecordingFile {
 
     fileprivate func write(_ bytes: [UInt8], isNew: Bool) -> String? {
         do throws(IOError) {
-            if isNew, ftruncate(descriptor, 0) != 0 { throw .last("truncate", path) }
+            if isNew, ftruncate(descriptor, 0) != 0 {
+                throw .last("truncate", path)
+            }
             try Files.write(descriptor, bytes, path)
             return nil
-        } catch { return error.message }
+        } catch {
+            return error.message
+        }
     }
 }
 
 extension RecordingTarget {
     package init(path: String) throws(SettingError) {
-        do throws(IOError) { self.init(write: try RecordingFile(path).write) } catch {
+        do throws(IOError) {
+            self.init(write: try RecordingFile(path).write)
+        } catch {
             throw SettingError(error.message)
         }
     }
@@ -48,7 +58,12 @@ extension Recording {
     /// Reads the file of a recording. Throws if there is none, or if it is damaged.
     package init(path: String) throws(SettingError) {
         let bytes: [UInt8]?
-        do throws(IOError) { bytes = try Files.read(path) } catch { throw SettingError(error.message) }
+        do throws(IOError) {
+            bytes = try Files.read(path)
+        } catch {
+            throw SettingError(error.message)
+        }
+
         guard let bytes else { throw SettingError("there is no file \(path)") }
         try self.init(bytes)
     }

@@ -5,12 +5,17 @@ import LibC
 extension ConnectProxy {
     /// Sends a request on its own thread, and passes the answer to `then` on the loop.
     func request(
-        _ method: String, _ path: String, _ query: [(name: String, value: String)] = [], _ body: JSONValue? = nil,
+        _ method: String,
+        _ path: String,
+        _ query: [(name: String, value: String)] = [],
+        _ body: JSONValue? = nil,
         _ then: @escaping (Result<JSONValue, any Error>) -> Void
     ) {
         nonisolated(unsafe) let then = then
         Threads.start { [self] in
-            let answer = Result { JSONValue.reading(try ask(method, path, query, body?.json ?? []).body) ?? .null }
+            let answer = Result {
+                JSONValue.reading(try ask(method, path, query, body?.json ?? []).body) ?? .null
+            }
             loop.perform { then(answer) }
         }
     }
@@ -19,16 +24,25 @@ extension ConnectProxy {
     /// loop.
     ///
     /// - Parameter type: Consul's name for watches of this kind.
-    func watch(_ type: String, _ path: String, by parameter: String = "index", _ tell: @escaping (JSONValue) -> Void) {
+    func watch(
+        _ type: String,
+        _ path: String,
+        by parameter: String = "index",
+        _ tell: @escaping (JSONValue) -> Void
+    ) {
         nonisolated(unsafe) let tell = tell
         Threads.start { [self] in
-            var (known, failures) = ("", 0)
+            var known = ""
+            var failures = 0
             while true {
                 do {
                     let answer = try ask("GET", path, known.isEmpty ? [] : [(parameter, known)], [])
                     failures = 0
                     let new = answer.header(parameter == "hash" ? "X-Consul-ContentHash" : "X-Consul-Index") ?? ""
-                    if !known.isEmpty, new == known { continue }
+                    if !known.isEmpty, new == known {
+                        continue
+                    }
+
                     // If the index has gone back, for example after a restore, start again without one.
                     let isOlder = parameter == "index" && UInt64(new) ?? 0 < UInt64(known) ?? 0
                     known = isOlder ? "" : new
@@ -40,8 +54,13 @@ extension ConnectProxy {
                     loop.perform { [self] in
                         let retry = GoDuration.format(.seconds(pause))
                         log(
-                            .error, "Watch errored", ["type": type, "error": "\(error)", "retry": retry], part: "watch")
+                            .error,
+                            "Watch errored",
+                            ["type": type, "error": "\(error)", "retry": retry],
+                            part: "watch"
+                        )
                     }
+
                     known = ""
                     sleep(UInt32(pause))
                 }
@@ -53,10 +72,15 @@ extension ConnectProxy {
         let address, service, datacenter: String
 
         fileprivate init(_ entry: JSONValue) throws {
-            let (node, instance) = (entry["Node"] ?? .null, entry["Service"] ?? .null)
+            let node = entry["Node"] ?? .null
+            let instance = entry["Service"] ?? .null
             let isNative = instance["Connect"]?["Native"] == .bool(true)
             service = isNative ? instance.text("Service") : instance["Proxy"]?.text("DestinationServiceName") ?? ""
-            if service.isEmpty { throw IOError("not a valid connect service") }
+
+            if service.isEmpty {
+                throw IOError("not a valid connect service")
+            }
+
             let host = instance.text("Address").isEmpty ? node.text("Address") : instance.text("Address")
             address = host.withPort(instance.text("Port"))
             datacenter = node.text("Datacenter")
@@ -68,14 +92,19 @@ extension ConnectProxy {
         let name = PercentEncoding.encodePath(upstream.name)
         let path = upstream.isQuery ? "/v1/query/\(name)/execute" : "/v1/health/connect/\(name)"
         let datacenter = upstream.datacenter.isEmpty ? [] : [(name: "dc", value: upstream.datacenter)]
-        request("GET", path, datacenter + [("connect", "true"), ("passing", "1"), ("stale", "")]) { answer in
+        request(
+            "GET",
+            path,
+            datacenter + [("connect", "true"), ("passing", "1"), ("stale", "")]
+        ) { answer in
             then(
                 answer.flatMap { answer in
                     guard let found = (upstream.isQuery ? answer["Nodes"] : answer)?.elements.randomElement() else {
                         return .failure(IOError("no healthy instances found"))
                     }
                     return Result { try Instance(found) }
-                })
+                }
+            )
         }
     }
 
@@ -84,9 +113,12 @@ extension ConnectProxy {
     package func keepRegistered(_ service: JSONValue) {
         request("PUT", "/v1/agent/service/register", [], service) { [self] answer in
             switch answer {
-            case .failure(let error): log(.warn, "Failed to register Consul service", ["error": "\(error)"])
-            case .success: log(.info, "registered Consul service", ["service": service.text("ID")])
+            case .failure(let error):
+                log(.warn, "Failed to register Consul service", ["error": "\(error)"])
+            case .success:
+                log(.info, "registered Consul service", ["service": service.text("ID")])
             }
+
             passCheck(of: service)
         }
     }
@@ -94,7 +126,11 @@ extension ConnectProxy {
     private func passCheck(of service: JSONValue) {
         loop.schedule(after: .seconds(10)) { [self] in
             let id = service["Check"]?.text("CheckID") ?? ""
-            request("PUT", "/v1/agent/check/pass/" + PercentEncoding.encodePath(id), [("note", "")]) { [self] answer in
+            request(
+                "PUT",
+                "/v1/agent/check/pass/" + PercentEncoding.encodePath(id),
+                [("note", "")]
+            ) { [self] answer in
                 guard case .failure(let error) = answer else { return passCheck(of: service) }
                 log(.warn, "heartbeat failed", ["error": "\(error)"])
                 keepRegistered(service)
@@ -107,7 +143,9 @@ extension ConnectProxy {
         log(.info, "stop request received, deregistering")
         let path = "/v1/agent/service/deregister/" + PercentEncoding.encodePath(service.text("ID"))
         for _ in 0..<3 {
-            do { return _ = try ask("PUT", path, [], []) } catch {
+            do {
+                return _ = try ask("PUT", path, [], [])
+            } catch {
                 log(.warn, "service deregister failed", ["error": "\(error)"])
                 usleep(500_000)
             }
@@ -127,8 +165,10 @@ extension ConnectProxy {
             service = proxy.text("DestinationServiceName")
             host = registered.text("Address").isEmpty ? "0.0.0.0" : registered.text("Address")
             port = UInt16(registered.text("Port")) ?? 0
+
             // `consul connect proxy` has one flag for both host and port.
-            let (local, localPort) = (proxy.text("LocalServiceAddress"), proxy.text("LocalServicePort"))
+            let local = proxy.text("LocalServiceAddress")
+            let localPort = proxy.text("LocalServicePort")
             application = localPort.isEmpty ? local : local.withPort(localPort)
             let timeout = proxy["Config"].flatMap { Int($0.text("local_connect_timeout_ms")) } ?? 0
             connectTimeout = .milliseconds(timeout > 0 ? timeout : 1000)

@@ -30,7 +30,9 @@ package final class ConnectProxy: @unchecked Sendable {
         guard let level = LogLevel(name: logLevel) else {
             throw IOError("Invalid log level: \(logLevel). Valid log levels are: [TRACE DEBUG INFO WARN ERR ERROR]")
         }
-        (self.level, self.logsJSON, self.ask) = (level, logsJSON, ask)
+        self.level = level
+        self.logsJSON = logsJSON
+        self.ask = ask
     }
 
     /// Runs until SIGINT or SIGTERM, with settings in the form of a registered proxy.
@@ -41,10 +43,17 @@ package final class ConnectProxy: @unchecked Sendable {
 
     /// Runs until SIGINT or SIGTERM, with the settings of a proxy that the agent knows.
     package func run(proxyID: String) {
-        watch("agent_service", "/v1/agent/service/" + PercentEncoding.encodePath(proxyID), by: "hash") { [self] in
-            if $0.text("Kind") == "connect-proxy" { return configure(Settings($0)) }
+        watch(
+            "agent_service",
+            "/v1/agent/service/" + PercentEncoding.encodePath(proxyID),
+            by: "hash"
+        ) { [self] in
+            if $0.text("Kind") == "connect-proxy" {
+                return configure(Settings($0))
+            }
             log(.error, "service is not a valid connect proxy", ["service_id": proxyID])
         }
+
         run()
     }
 
@@ -55,7 +64,12 @@ package final class ConnectProxy: @unchecked Sendable {
     }
 
     /// Writes a line to the log, optionally with the name of a part of the proxy.
-    func log(_ level: LogLevel, _ message: String, _ values: KeyValuePairs<String, String> = [:], part: String = "") {
+    func log(
+        _ level: LogLevel,
+        _ message: String,
+        _ values: KeyValuePairs<String, String> = [:],
+        part: String = ""
+    ) {
         guard level >= self.level else { return }
         let line = AgentLog.Line(part.isEmpty ? "proxy" : "proxy." + part, message, values)
         let entry = AgentLog.Entry(time: loop.clock.now, level: level, line: line)
@@ -72,6 +86,7 @@ package final class ConnectProxy: @unchecked Sendable {
                 material.authorities = $0.list("Roots").flatMap { Self.chain(in: $0.text("RootCert")) }
                 applyCertificates()
             }
+
             let service = PercentEncoding.encodePath(settings.service)
             watch("connect_leaf", "/v1/agent/connect/ca/leaf/" + service) { [self] in
                 material.chain = Self.chain(in: $0.text("CertPEM"))
@@ -79,14 +94,17 @@ package final class ConnectProxy: @unchecked Sendable {
                 applyCertificates()
             }
         }
+
         for upstream in settings.upstreams {
             let kind = upstream.isQuery ? "prepared_query" : "service"
             let name = "\(upstream.host):\(upstream.port)->\(kind):default/default/\(upstream.name)"
             guard upstreams.insert(name).inserted else { continue }
+
             if upstream.port == 0 {
                 log(.error, "upstream has no local_bind_port. Can't start upstream.", ["upstream": name])
                 continue
             }
+
             listen(as: name, upstream.host, upstream.port) { [self] in
                 ProxyTunnel(self, "upstream", resolver).open($0, to: upstream)
             }
@@ -100,30 +118,51 @@ package final class ConnectProxy: @unchecked Sendable {
     /// Uses new certificates for all new connections. The first certificates also open the listener.
     private func applyCertificates() {
         guard let settings, !material.chain.isEmpty, !material.authorities.isEmpty else { return }
+
         let isFirst = tls == nil
-        do throws(IOError) { tls = (try .mesh(material, isServer: true), try .mesh(material, isServer: false)) } catch {
+        do throws(IOError) {
+            tls = (try .mesh(material, isServer: true), try .mesh(material, isServer: false))
+        } catch {
             return log(.error, "failed to parse new leaf cert", ["error": error.message], part: "connect")
         }
+
         guard isFirst else { return }
+
         log(.info, "Proxy loaded config and ready to serve")
         let uri = (try? Certificate(der: material.chain[0]))?.alternativeNames.uris.first ?? ""
-        let roots = material.authorities.compactMap { try? GoQuote.quote(Certificate(der: $0).subject.commonName) }
+        let roots = material.authorities.compactMap {
+            try? GoQuote.quote(Certificate(der: $0).subject.commonName)
+        }
+
         // The list is a part of the message, because values with quotation marks are quoted again.
         log(.info, "Parsed TLS identity: uri=\(uri) roots=[\(roots.joined(separator: ", "))]")
         guard settings.port > 0 else { return }
+
         listen(as: "public listener", settings.host, settings.port) { [self] in
-            guard let session = tls.flatMap({ TLSSession.accepting($0.server) }) else { return closeDescriptor($0) }
+            guard let session = tls.flatMap({ TLSSession.accepting($0.server) }) else {
+                return closeDescriptor($0)
+            }
             ProxyTunnel(self, "inbound", resolver).accept($0, session, for: settings)
         }
     }
 
-    private func listen(as name: String, _ host: String, _ port: UInt16, _ admit: @escaping (Int32) -> Void) {
+    private func listen(
+        as name: String,
+        _ host: String,
+        _ port: UInt16,
+        _ admit: @escaping (Int32) -> Void
+    ) {
         let address = host.withPort(port)
         log(.info, "Starting listener", ["listener": name, "bind_addr": address])
         var ip = host
-        if let first = try? Resolver.lookUp(host, port).get().first { ip = first.host }
+        if let first = try? Resolver.lookUp(host, port).get().first {
+            ip = first.host
+        }
+
         do throws(IOError) {
             _ = try Listener(.tcp(ip: ip, port: port), on: loop) { accepted, _ in admit(accepted) }
-        } catch { log(.error, "listener stopped with error", ["listener": name, "error": error.message]) }
+        } catch {
+            log(.error, "listener stopped with error", ["listener": name, "error": error.message])
+        }
     }
 }

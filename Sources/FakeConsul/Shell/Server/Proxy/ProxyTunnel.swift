@@ -21,7 +21,8 @@ final class ProxyTunnel {
     private static let maxWaiting = 256 << 10
 
     init(_ proxy: ConnectProxy, _ part: String, _ resolver: Resolver) {
-        (self.proxy, self.part) = (proxy, part)
+        self.proxy = proxy
+        self.part = part
         dialer = Dialer(loop: proxy.loop, resolver: resolver)
     }
 
@@ -33,10 +34,13 @@ final class ProxyTunnel {
             case .ready:
                 peer?.isPaused = true
                 authorize(session, settings)
-            case .failed(let reason) where !isOpen: refuse("failed TLS verification", "error", reason, settings)
-            default: pass(event, from: peer, to: application)
+            case .failed(let reason) where !isOpen:
+                refuse("failed TLS verification", "error", reason, settings)
+            default:
+                pass(event, from: peer, to: application)
             }
         }
+
         peer?.start()
     }
 
@@ -47,10 +51,15 @@ final class ProxyTunnel {
             ("ClientCertURI", .string(certificate?.alternativeNames.uris.first ?? "")),
             ("ClientCertSerial", .string(CARoot.colonHex(certificate?.serialNumber ?? []))),
         ])
+
         proxy.request("POST", "/v1/agent/connect/authorize", [], body) { [self] answer in
-            if hasEnded { return }
+            if hasEnded {
+                return
+            }
+
             switch answer {
-            case .failure(let error): refuse("authz call failed", "error", "\(error)", settings)
+            case .failure(let error):
+                refuse("authz call failed", "error", "\(error)", settings)
             case .success(let answer) where answer["Authorized"] != .bool(true):
                 refuse("authz call denied", "reason", answer.text("Reason"), settings)
             case .success:
@@ -63,7 +72,12 @@ final class ProxyTunnel {
         }
     }
 
-    private func refuse(_ message: String, _ name: String, _ reason: String, _ settings: ConnectProxy.Settings) {
+    private func refuse(
+        _ message: String,
+        _ name: String,
+        _ reason: String,
+        _ settings: ConnectProxy.Settings
+    ) {
         end(message, ["service": settings.service, name: reason], part: "connect")
     }
 
@@ -71,27 +85,45 @@ final class ProxyTunnel {
     func open(_ descriptor: Int32, to upstream: ConnectProxy.Upstream) {
         application = plainStream(descriptor)
         guard let context = proxy.tls?.client else { return fail("tls: no certificates configured") }
+
         limit(.seconds(10))
         proxy.resolve(upstream) { [self] found in
-            if hasEnded { return }
+            if hasEnded {
+                return
+            }
+
             switch found {
-            case .failure(let error): fail("\(error)")
-            case .success(let instance): dial(instance.address) { [self] in secure($0, context, instance) }
+            case .failure(let error):
+                fail("\(error)")
+            case .success(let instance):
+                dial(instance.address) { [self] in secure($0, context, instance) }
             }
         }
     }
 
     private func secure(_ descriptor: Int32, _ context: TLSContext, _ instance: ConnectProxy.Instance) {
         // If there is no memory for a session, the timeout ends the tunnel.
-        guard let session = TLSSession.connecting(context, to: "") else { return closeDescriptor(descriptor) }
+        guard let session = TLSSession.connecting(context, to: "") else {
+            return closeDescriptor(descriptor)
+        }
+
         peer = SocketStream(descriptor, loop: proxy.loop, tls: session) { [self] event in
             switch event {
-            case .ready: if let reason = Self.mismatch(session, instance) { fail(reason) } else { open() }
-            case .failed(let reason) where !isOpen: fail(reason)
-            case .ended where !isOpen: fail("EOF")
-            default: pass(event, from: peer, to: application)
+            case .ready:
+                if let reason = Self.mismatch(session, instance) {
+                    fail(reason)
+                } else {
+                    open()
+                }
+            case .failed(let reason) where !isOpen:
+                fail(reason)
+            case .ended where !isOpen:
+                fail("EOF")
+            default:
+                pass(event, from: peer, to: application)
             }
         }
+
         peer?.start()
     }
 
@@ -99,9 +131,17 @@ final class ProxyTunnel {
     /// matter, because a trusted root has signed the certificate.
     private static func mismatch(_ session: TLSSession, _ instance: ConnectProxy.Instance) -> String? {
         let certificate = session.peerCertificate.flatMap { try? Certificate(der: $0) }
-        guard let uri = certificate?.alternativeNames.uris.first else { return "peer certificate mismatch" }
-        let identity = { SpiffeID.service(instance.service, datacenter: instance.datacenter, host: $0).uri }
-        if uri.equalsIgnoringASCIICase(identity((try? SpiffeID(uri: uri))?.host ?? "")) { return nil }
+        guard let uri = certificate?.alternativeNames.uris.first else {
+            return "peer certificate mismatch"
+        }
+
+        let identity = {
+            SpiffeID.service(instance.service, datacenter: instance.datacenter, host: $0).uri
+        }
+        if uri.equalsIgnoringASCIICase(identity((try? SpiffeID(uri: uri))?.host ?? "")) {
+            return nil
+        }
+
         return "peer certificate mismatch got \(uri), want \(identity(""))"
     }
 
@@ -118,13 +158,18 @@ final class ProxyTunnel {
     }
 
     private func limit(_ time: Duration) {
-        if let timer { proxy.loop.cancel(timer) }
+        if let timer {
+            proxy.loop.cancel(timer)
+        }
         timer = proxy.loop.schedule(after: time) { [weak self] in self?.fail("i/o timeout") }
     }
 
     /// Starts to pass on bytes in both directions.
     private func open() {
-        if let timer { proxy.loop.cancel(timer) }
+        if let timer {
+            proxy.loop.cancel(timer)
+        }
+
         isOpen = true
         application?.start()
         application?.send(early)
@@ -133,7 +178,8 @@ final class ProxyTunnel {
 
     private func pass(_ event: SocketStream.Event, from source: SocketStream?, to target: SocketStream?) {
         switch event {
-        case .ready: break
+        case .ready:
+            break
         case .received(let bytes):
             guard isOpen, let target else { return early += bytes }
             target.send(bytes)
@@ -143,21 +189,29 @@ final class ProxyTunnel {
         // Like Consul, the proxy reports only failures of connections that it has made itself.
         case .failed(let reason) where (source === peer) == (part == "upstream"):
             end("connection failed", ["error": reason], part: part)
-        case .ended, .failed: end()
+        case .ended, .failed:
+            end()
         }
     }
 
-    private func fail(_ reason: String) { end("failed to dial", ["error": reason], part: part) }
+    private func fail(_ reason: String) {
+        end("failed to dial", ["error": reason], part: part)
+    }
 
     private func end(_ message: String, _ values: KeyValuePairs<String, String>, part: String) {
-        if !hasEnded { proxy.log(.error, message, values, part: part) }
+        if !hasEnded {
+            proxy.log(.error, message, values, part: part)
+        }
         end()
     }
 
     /// Closes both sides, after each has received its remaining bytes.
     private func end() {
         hasEnded = true
-        if let timer { proxy.loop.cancel(timer) }
+        if let timer {
+            proxy.loop.cancel(timer)
+        }
+
         dialer.cancel()
         application.take()?.finish()
         peer.take()?.finish()

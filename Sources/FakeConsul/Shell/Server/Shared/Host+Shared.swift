@@ -6,11 +6,14 @@ extension Host {
     ///
     /// Processes with several agents stay alone, and so do those with service instances.
     func startSharing(_ configuration: AgentConfiguration) throws(IOError) {
-        let identity = plan.agents[0].identity, join = configuration.join
+        let identity = plan.agents[0].identity
+        let join = configuration.join
         if plan.hasInstances, !join.lan.isEmpty || !join.wan.isEmpty {
             throw IOError("an agent with instances cannot join other processes: add agents with -sim-clients instead")
         }
+
         guard plan.agents.count == 1, !plan.hasInstances else { return }
+
         var own = PeerHello(identity, startingAt: loop.clock.now)
         own.key = configuration.encryption.key.isEmpty ? [] : SHA256.hash(Array(configuration.encryption.key.utf8))
         let sharing = SharingShell(self, own: own)
@@ -19,16 +22,23 @@ extension Host {
             (addresses.serfLAN, identity.serfLANPort, MeetingPurpose.lan),
             (addresses.serfWAN, identity.serfWANPort, .wan),
         ]
+
         for case .ip(let ip, let port) in identity.isServer ? addresses.grpcTLS : [] {
             places.append((ip, port, .peering))
         }
+
         for (ip, port, purpose) in places where port > 0 {
             let address = ListenAddress.tcp(ip: ip.description, port: UInt16(clamping: port))
-            do throws(IOError) { try sharing.listen(at: address, for: purpose) } catch {
+            do throws(IOError) {
+                try sharing.listen(at: address, for: purpose)
+            } catch {
                 // Agents that do not want to meet may have the same port.
-                if purpose == .lan && !join.lan.isEmpty || purpose == .wan && !join.wan.isEmpty { throw error }
+                if purpose == .lan && !join.lan.isEmpty || purpose == .wan && !join.wan.isEmpty {
+                    throw error
+                }
             }
         }
+
         self.sharing = sharing
     }
 
@@ -39,23 +49,35 @@ extension Host {
     var firstAgent: Int { sharing?.firstAgent ?? 0 }
 
     /// This process's agents; none while it enters a shared world.
-    var ownAgents: ArraySlice<Agent> { world.cluster.agents.dropFirst(firstAgent).prefix(plan.agents.count) }
+    var ownAgents: ArraySlice<Agent> {
+        world.cluster.agents.dropFirst(firstAgent).prefix(plan.agents.count)
+    }
 
     /// Returns one of this process's agents. Between two worlds, that is the agent of the old one.
-    func ownAgent(_ number: Int) -> Agent { ownAgents.dropFirst(number).first ?? (sharing?.formerAgents ?? [])[number] }
+    func ownAgent(_ number: Int) -> Agent {
+        ownAgents.dropFirst(number).first ?? (sharing?.formerAgents ?? [])[number]
+    }
 
     /// Writes a line to an agent's log.
-    func say(_ level: LogLevel, _ message: String, _ values: KeyValuePairs<String, String> = [:], at agent: Int = 0) {
+    func say(
+        _ level: LogLevel,
+        _ message: String,
+        _ values: KeyValuePairs<String, String> = [:],
+        at agent: Int = 0
+    ) {
         world.cluster.log(level, AgentLog.Line("agent", message, values), of: ownAgent(agent))
     }
 
     /// Makes this process's agent leave the others before the process ends. Returns false if there are no others.
     func leaveCluster() -> Bool {
         guard let sharing, sharing.keepsOrder, !isBetweenWorlds else {
-            for agent in ownAgents { world.cluster.keepLeave(of: agent) }
+            for agent in ownAgents {
+                world.cluster.keepLeave(of: agent)
+            }
             carryOutEffects()
             return false
         }
+
         sharing.tell(.proposed(.fact(.leaving(process: sharing.core.own.name))))
         return true
     }
@@ -71,7 +93,10 @@ extension Host {
     func shutDownOwnAgents() {
         // A replay should end with running agents.
         world.recorder?.end()
-        for agent in ownAgents where world.cluster.links[agent.machine] == .running { world.cluster.shutDown(agent) }
+        for agent in ownAgents where world.cluster.links[agent.machine] == .running {
+            world.cluster.shutDown(agent)
+        }
+
         world.cluster.settle()
         carryOutEffects()
         flushDirectories()
@@ -87,12 +112,25 @@ extension Host {
     func enterWorld(seed: UInt64, at time: Instant) {
         if sharing?.mode == .repeating {
             // Perhaps the others have already carried out what they asked for.
-            for agent in plan.agents.indices { refuseConnections(to: agent, because: .process) }
+            for agent in plan.agents.indices {
+                refuseConnections(to: agent, because: .process)
+            }
         }
-        for agent in plan.agents.indices { refuseConnections(to: agent, because: .move) }
+
+        for agent in plan.agents.indices {
+            refuseConnections(to: agent, because: .move)
+        }
+
         drop(keepingClients: true)
-        if !ownAgents.isEmpty { sharing?.formerAgents = Array(ownAgents) }
-        world = World(WorldPlan(agents: [], seed: seed, meetsProcesses: true, recording: plan.recording), now: time)
+        if !ownAgents.isEmpty {
+            sharing?.formerAgents = Array(ownAgents)
+        }
+
+        world = World(
+            WorldPlan(agents: [], seed: seed, meetsProcesses: true, recording: plan.recording),
+            now: time
+        )
+
         sharing?.firstAgent = .max
         sharing?.heldProbes = [:]
         restartStreams()
@@ -103,32 +141,50 @@ extension Host {
     func serve(_ agents: [Int], through sharing: SharingShell) {
         sharing.firstAgent = agents.first ?? 0
         world.share = { [unowned sharing] in sharing.tell(.proposed(.fact($0))) }
-        if sharing.mode == .repeating { return }
+
+        if sharing.mode == .repeating {
+            return
+        }
+
         acceptAllConnections()
         // A client agent may have gone on in this world while its process was away.
         startProbes(sharing.heldProbes)
         sharing.heldProbes = [:]
-        for waiting in http?.unanswered ?? [] { received(waiting.request, id: waiting.id, at: waiting.listener) }
+
+        for waiting in http?.unanswered ?? [] {
+            received(waiting.request, id: waiting.id, at: waiting.listener)
+        }
+
         storeData()
     }
 
     /// Starts the shared world again, with the agents of the same processes and without any data.
     func resetShared(_ processes: [PeerHello], seed: UInt64, at time: Instant) {
-        let (old, clock) = (world, clock)
+        let old = world
+        let clock = clock
+
         // Those that have ended crash again as soon as the others miss them.
         let all = processes.map { process in
             let agents = (old.processes[process.name] ?? []).map { old.cluster.agents[$0] }
             return (process, agents.map(AgentRecord.init(withoutDataOf:)))
         }
+
         drop()
         eachDirectory { (directory) throws(IOError) in try directory.wipe() }
         enterWorld(seed: seed, at: time)
-        for (process, agents) in all { try? world.apply(.fact(.joined(process: process, agents)), at: time) }
+
+        for (process, agents) in all {
+            try? world.apply(.fact(.joined(process: process, agents)), at: time)
+        }
+
         world.electLeaders()
         // Entering a world starts another clock, but this one may be paused.
         self.clock = clock
         self.clock.advance(by: max(.zero, world.cluster.now - now), at: loop.clock.now)
-        if let sharing { serve(world.processes[sharing.core.own.name] ?? [], through: sharing) }
+
+        if let sharing {
+            serve(world.processes[sharing.core.own.name] ?? [], through: sharing)
+        }
     }
 
     /// Makes the data directories equal to this process's agents in the shared world. While the process was away, the
@@ -139,10 +195,16 @@ extension Host {
                 for (name, file) in agent.disk[.serf].pairs {
                     try directories[number]?.carryOut(.write(.serf, id: name, file))
                 }
-                if agent.server == nil { continue }
+
+                if agent.server == nil {
+                    continue
+                }
+
                 let data = AgentData(agent)
                 try directories[number]?.replace(snapshot: data.snapshot, records: data.log)
-            } catch { fail(error) }
+            } catch {
+                fail(error)
+            }
         }
     }
 
@@ -159,13 +221,17 @@ extension Host {
     func takeUpWork(_ probes: [ProbeID: Effect]) {
         acceptAllConnections()
         startProbes(probes)
-        for fetch in world.cluster.requests.fetches.all { carryOut(.fetch(agent: fetch.agent, fetch.request)) }
+        for fetch in world.cluster.requests.fetches.all {
+            carryOut(.fetch(agent: fetch.agent, fetch.request))
+        }
         storeData()
     }
 
     /// Starts those probes of this process's agents that still have no result.
     private func startProbes(_ probes: [ProbeID: Effect]) {
-        for (id, effect) in probes where world.cluster.probes.agent(of: id) != nil { carryOut(effect) }
+        for (id, effect) in probes where world.cluster.probes.agent(of: id) != nil {
+            carryOut(effect)
+        }
     }
 
     // MARK: Running
@@ -173,9 +239,15 @@ extension Host {
     /// Advances the clients of a shared world. Its time passes as part of the common order.
     func run(upTo now: Instant, with sharing: SharingShell) -> Instant? {
         // A waiting order may advance the clock for a jump that the cluster has already made.
-        if orders.isEmpty { keepUpWithCluster(at: now) }
+        if orders.isEmpty {
+            keepUpWithCluster(at: now)
+        }
+
         let time = clock.time(at: now)
-        while let wake = sleepers.takeNext(upTo: time) { wake(true) }
+        while let wake = sleepers.takeNext(upTo: time) {
+            wake(true)
+        }
+
         carryOutEffects()
         carryOutOrders()
         tellWatchersOfChange()
@@ -184,10 +256,15 @@ extension Host {
     }
 
     /// Carries out an order that concerns every process of a shared world. Returns false for other orders.
-    func carryOutShared(_ order: ControlOrder, _ answer: @escaping (Result<Void, FaultRefusal>) -> Void) -> Bool {
+    func carryOutShared(
+        _ order: ControlOrder,
+        _ answer: @escaping (Result<Void, FaultRefusal>) -> Void
+    ) -> Bool {
         guard let sharing, sharing.core.isShared else { return false }
+
         switch order {
-        case .advance(let duration, _): clock.advance(by: duration, at: loop.clock.now)
+        case .advance(let duration, _):
+            clock.advance(by: duration, at: loop.clock.now)
         case .advanceToNextEvent:
             guard let next = world.cluster.machines.nextDeadline else {
                 answer(.failure(.noNextEvent))
@@ -197,8 +274,10 @@ extension Host {
         case .reset:
             sharing.reset(answer)
             return true
-        default: return false
+        default:
+            return false
         }
+
         answer(.success(()))
         return true
     }
@@ -208,48 +287,81 @@ extension Host {
     /// Returns the effect as it concerns this process, with the numbers that it uses, or nil if it does not.
     func ownPart(of effect: Effect) -> Effect? {
         guard let sharing, sharing.core.isShared else { return effect }
+
         if case .probe(let id, _) = effect, sharing.mode == .repeating || ownAgents.isEmpty {
             sharing.heldProbes[id] = effect
         }
-        if sharing.mode == .repeating { return nil }
+        if sharing.mode == .repeating {
+            return nil
+        }
+
         switch effect {
         case .respond(let id, let response):
-            if let id = own(id) { return .respond(id, response) }
+            if let id = own(id) {
+                return .respond(id, response)
+            }
             // Answers to reads have an index.
             let isWrite = response.status == .ok && response.headers[.consulIndex] == nil
-            if isWrite, ownAgents.first?.isLeader == true { sharing.tell(.changedData(sharing.lastEvent)) }
+            if isWrite, ownAgents.first?.isLeader == true {
+                sharing.tell(.changedData(sharing.lastEvent))
+            }
             return nil
-        case .begin(let id, let response): return own(id).map { .begin($0, response) }
-        case .send(let id, let piece): return own(id).map { .send($0, piece) }
-        case .end(let id): return own(id).map { .end($0) }
-        case .hangUp(let id, let manner, let response): return own(id).map { .hangUp($0, manner, response) }
-        case .drop(let id): return own(id).map { .drop($0) }
-        case .answerDNS(let id, let message): return own(id).map { .answerDNS($0, message) }
-        case .relay(let id, let request): return own(id).map { .relay($0, request) }
+        case .begin(let id, let response):
+            return own(id).map { .begin($0, response) }
+        case .send(let id, let piece):
+            return own(id).map { .send($0, piece) }
+        case .end(let id):
+            return own(id).map { .end($0) }
+        case .hangUp(let id, let manner, let response):
+            return own(id).map { .hangUp($0, manner, response) }
+        case .drop(let id):
+            return own(id).map { .drop($0) }
+        case .answerDNS(let id, let message):
+            return own(id).map { .answerDNS($0, message) }
+        case .relay(let id, let request):
+            return own(id).map { .relay($0, request) }
         case .control(let id, let order, let answer):
-            if let id = own(id) { return .control(id, order, answer) }
+            if let id = own(id) {
+                return .control(id, order, answer)
+            }
             return order.concernsEveryProcess ? effect : nil
         case .keep(let agent, let change):
             // The state of a process that is cut off is not stored.
-            if sharing.mode == .alone { return nil }
+            if sharing.mode == .alone {
+                return nil
+            }
             sharing.tell(.changedData(sharing.lastEvent))
             return own(agent).map { .keep(agent: $0, change) }
-        case .file(let agent, let file): return own(agent).map { .file(agent: $0, file) }
-        case .reload(let number, let agent): return own(agent).map { .reload(number, agent: $0) }
-        case .refuseConnections(let agent): return own(agent).map { .refuseConnections(agent: $0) }
-        case .acceptConnections(let agent): return own(agent).map { .acceptConnections(agent: $0) }
-        case .closePort(let agent): return own(agent).map { .closePort(agent: $0) }
-        case .openPort(let agent): return own(agent).map { .openPort(agent: $0) }
-        case .wipe(let agent): return own(agent).map { .wipe(agent: $0) }
-        case .stop(let agent, let status): return own(agent).map { .stop(agent: $0, status: status) }
-        case .probe(let id, _): return world.cluster.probes.agent(of: id).flatMap(own) == nil ? nil : effect
-        case .fetch(let agent, _): return own(agent) == nil ? nil : effect
-        case .command(let id, .run): return world.cluster.agent(of: id).flatMap(own) == nil ? nil : effect
+        case .file(let agent, let file):
+            return own(agent).map { .file(agent: $0, file) }
+        case .reload(let number, let agent):
+            return own(agent).map { .reload(number, agent: $0) }
+        case .refuseConnections(let agent):
+            return own(agent).map { .refuseConnections(agent: $0) }
+        case .acceptConnections(let agent):
+            return own(agent).map { .acceptConnections(agent: $0) }
+        case .closePort(let agent):
+            return own(agent).map { .closePort(agent: $0) }
+        case .openPort(let agent):
+            return own(agent).map { .openPort(agent: $0) }
+        case .wipe(let agent):
+            return own(agent).map { .wipe(agent: $0) }
+        case .stop(let agent, let status):
+            return own(agent).map { .stop(agent: $0, status: status) }
+        case .probe(let id, _):
+            return world.cluster.probes.agent(of: id).flatMap(own) == nil ? nil : effect
+        case .fetch(let agent, _):
+            return own(agent) == nil ? nil : effect
+        case .command(let id, .run):
+            return world.cluster.agent(of: id).flatMap(own) == nil ? nil : effect
         case .meet(_, let agent, _, _):
-            if own(agent) != nil { return effect }
+            if own(agent) != nil {
+                return effect
+            }
             sharing.heldMeetings.append(effect)
             return nil
-        case .command, .cancelProbe, .askResolver, .adjustConnections: return effect
+        case .command, .cancelProbe, .askResolver, .adjustConnections:
+            return effect
         }
     }
 

@@ -26,13 +26,16 @@ final class PeerLink {
         Sockets.set(descriptor, Int32(IPPROTO_TCP), TCP_NODELAY)
         stream = SocketStream(descriptor, loop: loop) { [weak self] event in
             switch event {
-            case .ready: break
+            case .ready:
+                break
             case .received(let bytes):
                 self?.input += bytes
                 self?.takeMessages()
-            case .ended, .failed: self?.close()
+            case .ended, .failed:
+                self?.close()
             }
         }
+
         // Nobody receives yet.
         loop.later { [weak self] in self?.stream?.start() }
     }
@@ -50,7 +53,9 @@ final class PeerLink {
     func send(_ message: PeerMessage) {
         let bytes = message.binaryForm
         stream?.send(UInt32(bytes.count).bigEndianBytes + bytes)
-        if stream?.unsent ?? 0 > Self.mostUnsent { close() }
+        if stream?.unsent ?? 0 > Self.mostUnsent {
+            close()
+        }
     }
 
     func close() {
@@ -64,14 +69,23 @@ final class PeerLink {
         var start = 0
         while stream != nil, input.count - start >= 4 {
             let count = Int(UInt32(bigEndianBytes: input[start..<start + 4]))
-            if count > (isGreeted ? Self.longest : Self.longestHello) { return close() }
+            if count > (isGreeted ? Self.longest : Self.longestHello) {
+                return close()
+            }
+
             guard input.count - start - 4 >= count else { break }
+
             var reader = BinaryReader(Array(input[(start + 4)..<(start + 4 + count)]))
             start += 4 + count
             guard let message = try? reader.value(PeerMessage.self) else { return close() }
-            if case .hello = message { isGreeted = true }
+
+            if case .hello = message {
+                isGreeted = true
+            }
+
             receive(message)
         }
+
         input.removeFirst(start)
     }
 }

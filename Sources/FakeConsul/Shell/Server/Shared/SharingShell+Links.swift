@@ -19,7 +19,8 @@ extension SharingShell {
             try Listener(address, on: loop) { [weak self] accepted, _ in
                 guard let self, !hasInstances else { return closeDescriptor(accepted) }
                 add(PeerLink(accepted, on: loop), for: purpose)
-            })
+            }
+        )
     }
 
     /// True if this process must stay alone, because instances can't live in several.
@@ -28,29 +29,50 @@ extension SharingShell {
     /// Joins the process that listens at an address. Calls `tell` with the error, or with nil once both are in one
     /// world.
     func meet(_ address: String, for purpose: MeetingPurpose, tell: @escaping (String?) -> Void) {
-        if hasInstances { return tell("an agent with instances cannot join other processes") }
+        if hasInstances {
+            return tell("an agent with instances cannot join other processes")
+        }
+
         guard let place = try? HostPort(address, network: "tcp") else {
             return tell("dial tcp \(address): connect: connection refused")
         }
+
         // The timeouts of `memberlist` and of a peering's first call.
         let deadline = host.loop.clock.now + (purpose == .peering ? .seconds(3) : .seconds(10))
         var tell: ((String?) -> Void)? = tell
         Resolver(loop: host.loop).resolve(place.host, port: place.port) { [weak self] answer in
             switch answer {
-            case .failure(let error): tell.take()?(error.message)
+            case .failure(let error):
+                tell.take()?(error.message)
             case .success(let found):
                 guard let target = found.first else { return }
                 self?.approach(target, for: purpose, until: deadline) { tell.take()?($0) }
             }
         }
+
         host.loop.schedule(at: deadline) { tell.take()?("dial tcp \(address): i/o timeout") }
     }
 
     private func approach(
-        _ target: SocketAddress, for purpose: MeetingPurpose, until deadline: Instant, tell: @escaping (String?) -> Void
+        _ target: SocketAddress,
+        for purpose: MeetingPurpose,
+        until deadline: Instant,
+        tell: @escaping (String?) -> Void
     ) {
-        guard let link = PeerLink(to: target, on: host.loop) else { return tell(Self.refusal(at: target)) }
-        meetings.append(Meeting(link: lastLink + 1, target: target, purpose: purpose, deadline: deadline, tell: tell))
+        guard let link = PeerLink(to: target, on: host.loop) else {
+            return tell(Self.refusal(at: target))
+        }
+
+        meetings.append(
+            Meeting(
+                link: lastLink + 1,
+                target: target,
+                purpose: purpose,
+                deadline: deadline,
+                tell: tell
+            )
+        )
+
         add(link, for: purpose)
     }
 
@@ -73,12 +95,20 @@ extension SharingShell {
                     meeting.tell(Self.refusal(at: meeting.target))
                     continue
                 }
+
                 // A process closes its connections when it moves to another world.
                 host.loop.schedule(after: .milliseconds(50)) { [weak self] in
-                    self?.approach(meeting.target, for: meeting.purpose, until: meeting.deadline, tell: meeting.tell)
+                    self?.approach(
+                        meeting.target,
+                        for: meeting.purpose,
+                        until: meeting.deadline,
+                        tell: meeting.tell
+                    )
                 }
+
                 continue
             }
+
             meetings.append(meeting)
         }
     }
@@ -90,16 +120,24 @@ extension SharingShell {
         } else {
             host.say(.error, "Join cluster failed", ["error": reason])
         }
+
         let ended = meetings.filter { $0.link == link }
         meetings.removeAll { $0.link == link }
-        for meeting in ended { meeting.tell(reason) }
+
+        for meeting in ended {
+            meeting.tell(reason)
+        }
     }
 
     /// Connects to a process of the same world, unless its agents have left: then it must come back by itself.
     func connect(to other: PeerHello) {
-        guard !processState(other.name).hasLeft, let place = try? HostPort(other.address, network: "tcp"),
+        guard !processState(other.name).hasLeft,
+            let place = try? HostPort(other.address, network: "tcp"),
             let address = SocketAddress(ip: place.host, port: place.port)
-        else { return }
+        else {
+            return
+        }
+
         if let link = PeerLink(to: address, on: host.loop) {
             add(link, for: purpose(of: other), to: other.name)
         } else {
@@ -115,11 +153,17 @@ extension SharingShell {
         link.purpose = purpose
         links[id] = link
         link.receive = { [weak self] message in
-            if let message { return self?.tell(.received(message, over: id)) ?? () }
+            if let message {
+                return self?.tell(.received(message, over: id)) ?? ()
+            }
             self?.links[id] = nil
             self?.tell(.closed(id))
         }
-        if !isWatching { watch() }
+
+        if !isWatching {
+            watch()
+        }
+
         tell(.opened(id, expected: expected))
     }
 
@@ -133,7 +177,9 @@ extension SharingShell {
 
     private func purpose(of other: PeerHello) -> MeetingPurpose {
         let own = core.own.datacenter
-        if other.datacenter == own { return .lan }
+        if other.datacenter == own {
+            return .lan
+        }
         return host.world.cluster.gossip.areFederated(other.datacenter, own) ? .wan : .peering
     }
 }

@@ -54,8 +54,14 @@ final class SharingShell {
         // Nothing may follow from the end of the connections.
         isBusy = true
         mode = .alone
-        for listener in listeners { listener.close() }
-        for link in links.values { link.close() }
+
+        for listener in listeners {
+            listener.close()
+        }
+
+        for link in links.values {
+            link.close()
+        }
     }
 
     /// True if the events of this process take effect only as a part of the common order.
@@ -65,19 +71,25 @@ final class SharingShell {
 
     func tell(_ fact: SharingFact) {
         effects += core.handle(fact, at: host.loop.clock.now, worldTime: host.now)
-        if isBusy { return }
+        if isBusy {
+            return
+        }
+
         isBusy = true
         var next = 0
         while next < effects.count {
             carryOut(effects[next])
             next += 1
         }
+
         effects = []
         isBusy = false
+
         if core.mustReportStorage {
             host.flushDirectories()
             return tell(.storedData)
         }
+
         reviewMeetings()
         setTimer()
     }
@@ -85,7 +97,11 @@ final class SharingShell {
     private func setTimer() {
         let deadline = core.nextDeadline
         guard deadline != timer?.deadline else { return }
-        if let timer { host.loop.cancel(timer.id) }
+
+        if let timer {
+            host.loop.cancel(timer.id)
+        }
+
         timer = deadline.map { deadline in
             let id = host.loop.schedule(at: deadline) { [weak self] in
                 self?.timer = nil
@@ -107,15 +123,24 @@ final class SharingShell {
         tell(.reviewed(Dictionary(uniqueKeysWithValues: names.map { ($0, processState($0)) })))
     }
 
-    func processState(_ name: String) -> ProcessState { host.world.state(of: name, seenBy: host.ownAgents.first) }
+    func processState(_ name: String) -> ProcessState {
+        host.world.state(of: name, seenBy: host.ownAgents.first)
+    }
 
     /// Lets time pass if something in the world is due, or a request can go on. Returns the time of the next event, if
     /// this process leads.
     func advance(to now: Instant) -> Instant? {
-        guard core.leads, !core.order.isTimeUnderWay, let next = host.world.cluster.machines.nextDeadline else {
+        guard core.leads,
+            !core.order.isTimeUnderWay,
+            let next = host.world.cluster.machines.nextDeadline
+        else {
             return nil
         }
-        if next > now, host.world.cluster.nextStepOfRequests(upTo: now + Cluster.longestLead) == nil { return next }
+
+        if next > now, host.world.cluster.nextStepOfRequests(upTo: now + Cluster.longestLead) == nil {
+            return next
+        }
+
         tell(.worldIsDue)
         return nil
     }
@@ -135,6 +160,7 @@ final class SharingShell {
         if mode == .alone {
             return tell(.failure(FaultRefusal("this process has lost contact with most of the others")))
         }
+
         var tell: ((Result<Void, FaultRefusal>) -> Void)? = tell
         resets.append { tell.take()?($0) }
         self.tell(.proposed(.reset))
@@ -147,13 +173,17 @@ final class SharingShell {
 
     private func carryOut(_ effect: SharingEffect) {
         switch effect {
-        case .connect(let other): connect(to: other)
+        case .connect(let other):
+            connect(to: other)
         case .introduce(var hello, let link):
             hello.purpose = purpose(of: link)
             links[link]?.send(.hello(hello))
-        case .send(let message, let link): links[link]?.send(message)
-        case .close(let link): links[link]?.close()
-        case .refused(let other, let reason, let link): refused(other, reason, over: link)
+        case .send(let message, let link):
+            links[link]?.send(message)
+        case .close(let link):
+            links[link]?.close()
+        case .refused(let other, let reason, let link):
+            refused(other, reason, over: link)
         case .leaveWorld:
             mode = .following
             host.enterWorld(seed: 0, at: host.now)
@@ -161,24 +191,48 @@ final class SharingShell {
             let own = host.ownAgents.isEmpty ? formerAgents[...] : host.ownAgents
             let agents = broughtBack?.agents ?? own.map { AgentRecord($0) }
             tell(.proposed(.fact(.joined(process: core.own, agents))))
-        case .begin(let seed, let time): host.enterWorld(seed: seed, at: time)
+        case .begin(let seed, let time):
+            host.enterWorld(seed: seed, at: time)
         case .reset(let processes, let seed, let time):
             heldAnswers = [:]
             host.resetShared(processes, seed: seed, at: time)
             host.carryOutEffects()
-            for tell in resets.takeAll() { tell(.success(())) }
+            for tell in resets.takeAll() {
+                tell(.success(()))
+            }
         case .apply(let event, let time, let index):
-            (lastEvent, heldMeetings) = (index, [])
-            do { try host.world.apply(event, at: time) } catch { skipped(error.message) }
+            lastEvent = index
+            heldMeetings = []
+            do {
+                try host.world.apply(event, at: time)
+            } catch {
+                skipped(error.message)
+            }
             host.carryOutEffects()
-        case .save(let snapshot): do { try save(snapshot) } catch { skipped(error.message) }
-        case .load(let snapshot): do { try load(snapshot) } catch { skipped(error.message) }
+        case .save(let snapshot):
+            do {
+                try save(snapshot)
+            } catch {
+                skipped(error.message)
+            }
+        case .load(let snapshot):
+            do {
+                try load(snapshot)
+            } catch {
+                skipped(error.message)
+            }
         case .serve:
-            if mode != .repeating { broughtBack = nil }
+            if mode != .repeating {
+                broughtBack = nil
+            }
             host.serve(host.world.processes[core.own.name] ?? [], through: self)
-            for meeting in heldMeetings.takeAll() { host.carryOut(meeting) }
-        case .skipped(let reason): skipped(reason)
-        case .review: review()
+            for meeting in heldMeetings.takeAll() {
+                host.carryOut(meeting)
+            }
+        case .skipped(let reason):
+            skipped(reason)
+        case .review:
+            review()
         case .leaveOthers:
             mode = .alone
             host.leaveOthers()
@@ -190,8 +244,15 @@ final class SharingShell {
             host.takeUpWork(heldProbes)
             heldProbes = [:]
             // If this server has stored more meanwhile, it brings that, as after a restart.
-            if broughtBack?.entries ?? 0 > host.storedEntries { tell(.hasNewerData) } else { broughtBack = nil }
-        case .release(let id): if let response = heldAnswers.removeValue(forKey: id) { host.respond(id, response) }
+            if broughtBack?.entries ?? 0 > host.storedEntries {
+                tell(.hasNewerData)
+            } else {
+                broughtBack = nil
+            }
+        case .release(let id):
+            if let response = heldAnswers.removeValue(forKey: id) {
+                host.respond(id, response)
+            }
         case .fail(let id):
             heldAnswers[id] = nil
             host.respond(id, Self.noLeader)
@@ -201,7 +262,10 @@ final class SharingShell {
             let calls = host.ownAgents.first?.server == nil ? 2 : 1
             let text = String(repeating: "rpc error making call: ", count: calls) + "EOF"
             host.respond(id, .text(text, .internalServerError))
-        case .failWaiting: for waiting in host.http?.unanswered ?? [] { host.respond(waiting.id, Self.noLeader) }
+        case .failWaiting:
+            for waiting in host.http?.unanswered ?? [] {
+                host.respond(waiting.id, Self.noLeader)
+            }
         }
     }
 
@@ -210,6 +274,7 @@ final class SharingShell {
         defer { host.carryOutEffects() }
         try host.world.apply(.checkpoint, at: snapshot.time)
         guard let checkpoint = try host.world.takeCheckpoint() else { return }
+
         var snapshot = snapshot
         snapshot.world = host.clock.binaryForm + checkpoint.binaryForm
         tell(.saved(snapshot))
@@ -218,7 +283,8 @@ final class SharingShell {
     private func load(_ snapshot: OrderSnapshot) throws(FormatError) {
         var reader = BinaryReader(snapshot.world)
         let (clock, checkpoint): (VirtualClock, Checkpoint) = (try reader.value(), try reader.value())
-        (lastEvent, heldMeetings) = (snapshot.index, [])
+        lastEvent = snapshot.index
+        heldMeetings = []
         host.enterWorld(seed: snapshot.seed, at: checkpoint.time)
         host.clock = clock
         try host.world.take(.checkpoint(checkpoint))

@@ -9,41 +9,104 @@ struct CompiledFilterTests {
     private static let sample = FilterSample()
 
     @Test(arguments: [
-        "", "Node == n1", "Node==n1", "Node == \"n1\"", "Node == `n1`", "Node != n2", "not Node == n2",
-        "not not Node == n1", "(Node == n1)", " ( Node == n2 or Meta.os == linux ) ",
-        "(Node == n1 or Node == n2) and Meta.os == linux", "\"lin\" in Meta.os", "Meta contains os", "os in Meta",
-        "arch not in Meta", "Meta is not empty", "Meta[\"os\"] == linux", "Meta[ `os` ] != bsd", "Meta.none != x",
-        "Port == 80 or Meta.none == x", "Node matches \"n[12]\"", "Node not matches `^m`", "Meta.none matches x",
-        "Meta.none not matches x", "Port == 80", "Port == \"0x50\"", "Port != 81", "Index == 7", "Weight == 0.5",
-        "Enabled == false", "Enabled == F", "Tags contains v1", "v1 in Tags", "1 in Tags", "v2 not in Tags",
-        "Tags not contains v2", "Tags is not empty", "Opaque is empty", "80 in Ports", "22 not in Ports",
-        "Checks.Status == critical", "Checks.Status != critical", "Checks.ServiceTags contains a",
-        "Checks is not empty", "n in Node", "Node == n2 or Node == n3 or Node == n1", "Proxy.Status != passing",
-        "Node == n1 and Port == 80 and Index == 7", "not (not Node == n1)", "Node\t==\r\nn1",
-    ]) func holds(_ text: String) throws {
+        "",
+        "Node == n1",
+        "Node==n1",
+        "Node == \"n1\"",
+        "Node == `n1`",
+        "Node != n2",
+        "not Node == n2",
+        "not not Node == n1",
+        "(Node == n1)",
+        " ( Node == n2 or Meta.os == linux ) ",
+        "(Node == n1 or Node == n2) and Meta.os == linux",
+        "\"lin\" in Meta.os",
+        "Meta contains os",
+        "os in Meta",
+        "arch not in Meta",
+        "Meta is not empty",
+        "Meta[\"os\"] == linux",
+        "Meta[ `os` ] != bsd",
+        "Meta.none != x",
+        "Port == 80 or Meta.none == x",
+        "Node matches \"n[12]\"",
+        "Node not matches `^m`",
+        "Meta.none matches x",
+        "Meta.none not matches x",
+        "Port == 80",
+        "Port == \"0x50\"",
+        "Port != 81",
+        "Index == 7",
+        "Weight == 0.5",
+        "Enabled == false",
+        "Enabled == F",
+        "Tags contains v1",
+        "v1 in Tags",
+        "1 in Tags",
+        "v2 not in Tags",
+        "Tags not contains v2",
+        "Tags is not empty",
+        "Opaque is empty",
+        "80 in Ports",
+        "22 not in Ports",
+        "Checks.Status == critical",
+        "Checks.Status != critical",
+        "Checks.ServiceTags contains a",
+        "Checks is not empty",
+        "n in Node",
+        "Node == n2 or Node == n3 or Node == n1",
+        "Proxy.Status != passing",
+        "Node == n1 and Port == 80 and Index == 7",
+        "not (not Node == n1)",
+        "Node\t==\r\nn1",
+    ])
+    func holds(_ text: String) throws {
         try expect(CompiledFilter(text, for: FilterSample.filterSchema).matches(Self.sample))
     }
 
     @Test(arguments: [
-        "Node == N1", "Node == n2", "not Node == n1", "Meta.none == x", "Meta.os == lin", "linuxes in Meta.os",
-        "Meta is empty", "Meta.none contains x", "Port == 81", "Enabled == true", "v in Tags", "Tags is empty",
-        "Checks is empty", "Checks.Status == warning", "Checks.ServiceTags contains b", "Node matches \"^1\"",
-        "Node not matches n1", "Proxy.Status == passing", "Node == n1 and Port == 81", "Node == n2 or Port == 81",
+        "Node == N1",
+        "Node == n2",
+        "not Node == n1",
+        "Meta.none == x",
+        "Meta.os == lin",
+        "linuxes in Meta.os",
+        "Meta is empty",
+        "Meta.none contains x",
+        "Port == 81",
+        "Enabled == true",
+        "v in Tags",
+        "Tags is empty",
+        "Checks is empty",
+        "Checks.Status == warning",
+        "Checks.ServiceTags contains b",
+        "Node matches \"^1\"",
+        "Node not matches n1",
+        "Proxy.Status == passing",
+        "Node == n1 and Port == 81",
+        "Node == n2 or Port == 81",
         "not (Node == n1 or Port == 81)",
-    ]) func doesNotHold(_ text: String) throws {
+    ])
+    func doesNotHold(_ text: String) throws {
         try expect(!CompiledFilter(text, for: FilterSample.filterSchema).matches(Self.sample))
     }
 
     @Test func emptyList_holdsForNothing() throws {
         let sample = FilterSample(checks: [])
-        for text in ["Checks.Status == passing", "Checks.Status != passing", "Checks.ServiceTags is empty"] {
+        for text in [
+            "Checks.Status == passing",
+            "Checks.Status != passing",
+            "Checks.ServiceTags is empty",
+        ] {
             try expect(!CompiledFilter(text, for: FilterSample.filterSchema).matches(sample), "\(text)")
         }
     }
 
     @Test(arguments: [
-        ("Nope == 1", #"Selector "Nope" is not valid"#), ("Checks.Nope == 1", #"Selector "Checks.Nope" is not valid"#),
-        ("Node.x.y == 1", #"Selector "Node.x" is not valid"#), ("Opaque.x == 1", #"Selector "Opaque.x" is not valid"#),
+        ("Nope == 1", #"Selector "Nope" is not valid"#),
+        ("Checks.Nope == 1", #"Selector "Checks.Nope" is not valid"#),
+        ("Node.x.y == 1", #"Selector "Node.x" is not valid"#),
+        ("Opaque.x == 1", #"Selector "Opaque.x" is not valid"#),
         ("Checks == 1", #"Invalid match operator "Equal" for selector "Checks""#),
         ("Proxy is empty", #"Invalid match operator "Is Empty" for selector "Proxy""#),
         ("Port not matches x", #"Invalid match operator "Not Matches" for selector "Port""#),
@@ -76,8 +139,10 @@ struct CompiledFilterTests {
         (
             "Node matches \"[a\"",
             #"Failed to compile regular expression "[a": error parsing regexp: missing closing ]: `[a`"#
-        ), ("Node == n1 and Nope == 1 or Also == 2", #"Selector "Nope" is not valid"#),
-    ]) func refuses(_ text: String, reason: String) {
+        ),
+        ("Node == n1 and Nope == 1 or Also == 2", #"Selector "Nope" is not valid"#),
+    ])
+    func refuses(_ text: String, reason: String) {
         #expect(throws: FormatError("Failed to create boolean expression evaluator: " + reason)) {
             try CompiledFilter(text, for: FilterSample.filterSchema)
         }

@@ -11,24 +11,28 @@ struct FilterParserTests {
         (
             "Node = n1",
             #"1:6 (5): no match found, expected: "!=", "==", "contains", "in", "is", "matches", "not" or [ \t\r\n]"#
-        ), ("Node ==", ##"1:8 (7): no match found, expected: "-", "0", "\"", "`", [ \t\r\n], [1-9] or [a-zA-Z]"##),
+        ),
+        ("Node ==", ##"1:8 (7): no match found, expected: "-", "0", "\"", "`", [ \t\r\n], [1-9] or [a-zA-Z]"##),
         (#"Node == "n1"#, #"1:12 (11): rule "string": Unterminated string literal"#),
         (
             "ServicePort > 80",
             #"1:13 (12): no match found, expected: "!=", "==", "contains", "in", "is", "matches", "not" or [ \t\r\n]"#
-        ), ("and", #"1:4 (3): no match found, expected: "!=", ".", "==", "[", [ \t\r\n] or [a-zA-Z0-9_]"#),
+        ),
+        ("and", #"1:4 (3): no match found, expected: "!=", ".", "==", "[", [ \t\r\n] or [a-zA-Z0-9_]"#),
         ("Meta.os is maybe", #"1:12 (11): no match found, expected: "empty", "not" or [ \t\r\n]"#),
         (
             #"any Checks as c { c.Status == "critical" }"#,
             #"1:5 (4): no match found, expected: "!=", "==", "contains", "in", "is", "matches", "not" or [ \t\r\n]"#
-        ), ("CheckID == svc-n1", #"1:15 (14): no match found, expected: ".", "[", [ \t\r\n], [a-zA-Z0-9_] or EOF"#),
+        ),
+        ("CheckID == svc-n1", #"1:15 (14): no match found, expected: ".", "[", [ \t\r\n], [a-zA-Z0-9_] or EOF"#),
         ("Definition.Interval == 10s", #"1:26 (25): rule "number": Invalid number literal"#),
         ("(foo == 3", #"1:10 (9): rule "grouping": Unmatched parentheses"#),
         ("foo[3] == abc", #"1:5 (4): rule "index": Invalid index"#),
         (
             #"foo["abc == abc"#,
             "1:16 (15): rule \"string\": Unterminated string literal\n1:5 (4): rule \"index\": Invalid index"
-        ), (#"foo["abc" == 3"#, #"1:11 (10): rule "index": Unclosed index expression"#),
+        ),
+        (#"foo["abc" == 3"#, #"1:11 (10): rule "index": Unclosed index expression"#),
         ("foo == `12x", #"1:12 (11): rule "string": Unterminated string literal"#),
         ("32 is empty", #"1:4 (3): no match found, expected: "in", "not" or [ \t\r\n]"#),
         ("x in foo abc", #"1:10 (9): no match found, expected: "and", "or", [ \t\r\n] or EOF"#),
@@ -40,9 +44,11 @@ struct FilterParserTests {
             "x in foo or not ",
             ##"1:17 (16): no match found, expected: "!=", "(", "-", "0", "==", "\"", "`", "contains", "in", "is", "##
                 + ##""matches", "not", [ \t\r\n], [1-9] or [a-zA-Z]"##
-        ), ("x in 32", #"1:6 (5): rule "match": Invalid selector"#),
+        ),
+        ("x in 32", #"1:6 (5): rule "match": Invalid selector"#),
         (#"foo == "a\qb""#, #"1:8 (7): rule "string": invalid syntax"#),
-    ]) func refuses(_ text: String, reason: String) {
+    ])
+    func refuses(_ text: String, reason: String) {
         #expect(throws: FormatError(reason)) { try FilterExpression(parsing: text) }
     }
 
@@ -65,14 +71,22 @@ struct FilterParserTests {
         func nested(_ depth: Int) -> String {
             String(repeating: "(", count: depth) + "a == 1" + String(repeating: ")", count: depth)
         }
+
         _ = try FilterExpression(parsing: nested(FilterParser.maximumDepth - 1))
-        #expect(throws: FormatError.self) { try FilterExpression(parsing: nested(FilterParser.maximumDepth + 1)) }
-        #expect(throws: FormatError.self) { try FilterExpression(parsing: String(repeating: "(", count: 100_000)) }
+        #expect(throws: FormatError.self) {
+            try FilterExpression(parsing: nested(FilterParser.maximumDepth + 1))
+        }
+        #expect(throws: FormatError.self) {
+            try FilterExpression(parsing: String(repeating: "(", count: 100_000))
+        }
     }
 
     @Test func longChains_areReadInLinearTimeAndFlatDepth() throws {
         let chain = (0..<20_000).map { "a == \($0)" }.joined(separator: " or ")
-        guard case .any(let parts) = try FilterExpression(parsing: chain).root else { throw FormatError("no chain") }
+        guard case .any(let parts) = try FilterExpression(parsing: chain).root else {
+            throw FormatError("no chain")
+        }
+
         expectEqual(parts.count, 20_000)
         _ = try FilterExpression(parsing: String(repeating: "not ", count: 20_001) + "a == 1")
         #expect(throws: FormatError.self) {
@@ -87,6 +101,7 @@ struct FilterParserTests {
             "Address matches \"10.0.0.[12]\" and Checks.Status not matches `^p`",
             "((((a == 1) and b == 2) or c is empty) and 1 in d)",
         ]
+
         var mutator = Mutator(seed: 1, alphabet: Array("()[]\"`.=!-019 aintoрé\n\\".utf8) + [0xff])
         for round in 0..<20_000 {
             var parser = FilterParser(mutator.mutate(Array(seeds[round % seeds.count].utf8)))

@@ -19,6 +19,7 @@ struct DeploymentGuideHCLTests {
         expectEqual(document[path: "acl", "default_policy"], .string("deny"))
         expectEqual(document[path: "acl", "tokens", "agent"], .string("YOUR_AGENT_TOKEN_HERE"))
         expectEqual(document[path: "telemetry", "prometheus_retention_time"], .string("24h"))
+
         guard case .object(let members) = document else { throw FormatError("no object") }
         expectEqual(members.count, 21)
     }
@@ -36,7 +37,9 @@ extension JSONValue {
     fileprivate subscript(path names: String...) -> JSONValue? {
         names.reduce(Optional(self)) { value, name in
             var value = value
-            if case .array(let elements)? = value, elements.count == 1 { value = elements[0] }
+            if case .array(let elements)? = value, elements.count == 1 {
+                value = elements[0]
+            }
             guard case .object(let members)? = value else { return nil }
             return members.first { $0.name == name }?.value
         }

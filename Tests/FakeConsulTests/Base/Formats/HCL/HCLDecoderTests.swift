@@ -7,27 +7,34 @@ import Testing
 
 struct HCLDecoderTests {
     @Test(arguments: [
-        ("", "{}"), ("# only\n// comments\n/* here */", "{}"),
+        ("", "{}"),
+        ("# only\n// comments\n/* here */", "{}"),
         ("a = 1 b = \"x\"\nc = true", #"{"a":1,"b":"x","c":true}"#),
         ("a = 0x1F b = 017 c = -5 d = 0", #"{"a":31,"b":15,"c":-5,"d":0}"#),
         ("a = 1.5 b = 1e3 c = -2.5e-1 d = 0.5 e = 1.", #"{"a":1.5,"b":1000.0,"c":-0.25,"d":0.5,"e":1.0}"#),
-        ("a = [1, \"x\", true, [2.5], {b = 1},]", #"{"a":[1,"x",true,[2.5],{"b":1}]}"#), ("a = []", #"{"a":[]}"#),
-        ("a { b = 1 }", #"{"a":[{"b":1}]}"#), ("a = { b = 1 }", #"{"a":[{"b":1}]}"#),
+        ("a = [1, \"x\", true, [2.5], {b = 1},]", #"{"a":[1,"x",true,[2.5],{"b":1}]}"#),
+        ("a = []", #"{"a":[]}"#),
+        ("a { b = 1 }", #"{"a":[{"b":1}]}"#),
+        ("a = { b = 1 }", #"{"a":[{"b":1}]}"#),
         ("a {}\na { b = 1, c = 2 }", #"{"a":[{},{"b":1,"c":2}]}"#),
         ("service \"web\" { port = 1 }", #"{"service":[{"web":[{"port":1}]}]}"#),
         ("s \"a\" {}\nx = 1\ns \"b\" \"c\" {}", #"{"s":[{"a":[{}]},{"b":[{"c":[{}]}]}],"x":1}"#),
-        ("a = [1]\na = [2]\na { b = 3 }", #"{"a":[1,2,{"b":3}]}"#), ("a = 1\na = 2", #"{"a":2}"#),
-        ("a = 1\na = \"2\"", #"{"a":2}"#), ("a = \"x\"\na = 2", #"{"a":"2"}"#),
+        ("a = [1]\na = [2]\na { b = 3 }", #"{"a":[1,2,{"b":3}]}"#),
+        ("a = 1\na = 2", #"{"a":2}"#),
+        ("a = 1\na = \"2\"", #"{"a":2}"#),
+        ("a = \"x\"\na = 2", #"{"a":"2"}"#),
         ("\"a b\" = 1\na.b-c = 2\né = 3", #"{"a b":1,"a.b-c":2,"é":3}"#),
         ("a = \"q\\\"\\n\\u00e9\\x41\\\\ ${f(\"x\\n\")} $ {\"", #"{"a":"q\"\n\u00e9A\\ ${f(\"x\\n\")} $ {"}"#),
         ("a = <<EOF\nl1\n  l2\nEOF\nb = 1", #"{"a":"l1\n  l2\n","b":1}"#),
         ("a = <<-EOF\n    l1\n      l2\n    EOF\n", #"{"a":"l1\n  l2\n"}"#),
         ("a = <<-EOF\n  l1\nl2\n  EOF\n", #"{"a":"  l1\nl2\n"}"#),
-        ("a = \"x\"\r\nb = <<E\r\ny\r\nE\r\n", #"{"a":"x","b":"y\n"}"#), ("a = ", "{}"),
+        ("a = \"x\"\r\nb = <<E\r\ny\r\nE\r\n", #"{"a":"x","b":"y\n"}"#),
+        ("a = ", "{}"),
         ("a { b = } }", #"{"a":[{}]}"#),
         (#"{"a": {"b": {"c": 1}}, "d": [true, 1, [2, "x"]}"#, #"{"a":[{"b":[{"c":1}]}],"d":[1,2,"x"]}"#),
         (#" {"a": [{"b": 1}, {"b": 2}], "n": null, "e": {}}"#, #"{"a":[{"b":1},{"b":2}],"n":"","e":[{}]}"#),
-    ]) func document_isDecoded(_ text: String, json: String) throws {
+    ])
+    func document_isDecoded(_ text: String, json: String) throws {
         try expectEqual(HCL.decode(text), JSONParser.parse(Array(json.utf8)))
     }
 
@@ -43,7 +50,8 @@ struct HCLDecoderTests {
         ("a = 1e", #"strconv.ParseFloat: parsing "1e": invalid syntax"#),
         ("a = 9223372036854775808", #"strconv.ParseInt: parsing "9223372036854775808": value out of range"#),
         ("a = \"\\400\"", "unquote \"\\400\" err: invalid syntax"),
-    ]) func document_isRefused(_ text: String, reason: String) {
+    ])
+    func document_isRefused(_ text: String, reason: String) {
         #expect(throws: FormatError(reason)) { try HCL.decode(text) }
     }
 

@@ -23,10 +23,14 @@ struct HCLRecordTests {
     }
 
     @Test func json_givesTheSameRecords() throws {
-        try expectEqual(rules(#"{"key": {"": {"policy": "read"}, "a/": {"policy": "deny"}}}"#), [":read", "a/:deny"])
+        try expectEqual(
+            rules(#"{"key": {"": {"policy": "read"}, "a/": {"policy": "deny"}}}"#),
+            [":read", "a/:deny"]
+        )
         try expectEqual(
             rules(#"{"key": [{"": {"policy": "read"}}, {"a/": {"policy": "deny"}}], "acl": "x"}"#),
-            [":read", "a/:deny"])
+            [":read", "a/:deny"]
+        )
         try expectEqual(HCLRecord(parsing: #"{"operator": "write"}"#).string("operator"), "write")
     }
 
@@ -46,7 +50,10 @@ struct HCLRecordTests {
         ("key \"a\" { policy = true }", "At 1:20: root.key[0].Policy: unknown type for string *ast.LiteralType"),
         ("key \"a\" { policy = [1] }", "At 1:20: root.key[0].Policy: unknown type for string *ast.ListType"),
         ("key {", "At 1:7: object expected closing RBRACE got: EOF"),
-    ]) func refuses(_ text: String, reason: String) { #expect(throws: FormatError(reason)) { try rules(text) } }
+    ])
+    func refuses(_ text: String, reason: String) {
+        #expect(throws: FormatError(reason)) { try rules(text) }
+    }
 
     @Test func blockInPlaceOfText_isRefused() {
         let error = FormatError("At 1:5: root.acl: unknown type for string *ast.ObjectList")
@@ -68,6 +75,9 @@ struct HCLRecordTests {
             }
 
             """
-        for field in ["agent", "node", "service"] { try expectEqual(rules(text, field), [":write"]) }
+
+        for field in ["agent", "node", "service"] {
+            try expectEqual(rules(text, field), [":write"])
+        }
     }
 }

@@ -6,10 +6,14 @@ import Testing
 @testable import FakeConsul
 
 struct CaseFoldingTests {
-    @Test(arguments: ["aA", "kK\u{212a}", "sSſ", "éÉ", "σςΣ", "яЯ", "ßẞ", "ǆǅǄ", "µμΜ", "ᾳᾼ", "Ꭰꭰ", "1", "ı", "İ", "中"])
+    @Test(arguments: [
+        "aA", "kK\u{212a}", "sSſ", "éÉ", "σςΣ", "яЯ", "ßẞ", "ǆǅǄ", "µμΜ", "ᾳᾼ", "Ꭰꭰ", "1", "ı", "İ", "中",
+    ])
     func variants_areTheWholeGroup(_ group: String) {
         let values = group.unicodeScalars.map(\.value).sorted()
-        for value in values { expectEqual(CaseFolding.variants(of: value).sorted(), values) }
+        for value in values {
+            expectEqual(CaseFolding.variants(of: value).sorted(), values)
+        }
     }
 
     @Test func variants_areMutual() {

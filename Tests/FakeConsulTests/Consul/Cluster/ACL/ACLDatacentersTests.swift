@@ -10,7 +10,9 @@ struct ACLDatacentersTests {
     private let world: TestWorld
     private static let secret = "e95b599e-166e-7d80-08ad-aee76e7ddf19"
 
-    init() throws { world = try Self.world(datacenters: "dc1=1,dc2=1") }
+    init() throws {
+        world = try Self.world(datacenters: "dc1=1,dc2=1")
+    }
 
     private static func world(datacenters: String) throws -> TestWorld {
         let tokens = ["initial_management", "default", "replication"].map { "\"\($0)\":\"\(Self.secret)\"" }
@@ -18,12 +20,15 @@ struct ACLDatacentersTests {
             {"primary_datacenter":"dc1","acl":{"enabled":true,"default_policy":"deny","enable_token_replication":true,
             "tokens":{\(tokens.joined(separator: ","))}}}
             """
+
         let world = try TestWorld(datacenters: datacenters, json: json)
         world.advance(by: .seconds(30))
         return world
     }
 
-    private var second: Agent { world.cluster.serverAgents.first { $0.identity.datacenter == "dc2" } ?? world["s1"] }
+    private var second: Agent {
+        world.cluster.serverAgents.first { $0.identity.datacenter == "dc2" } ?? world["s1"]
+    }
 
     @Test func policiesAndTokens_areReplicated() throws {
         let acl = second.server?.store.acl
@@ -38,7 +43,9 @@ struct ACLDatacentersTests {
         let made = world.send("PUT", "/v1/acl/policy", #"{"Name":"p"}"#, at: second.name)
         expectEqual(made?.status, 200, "\(made?.text ?? "")")
         world.advance(by: .seconds(5))
-        for server in world.cluster.serverAgents { expect(server.server?.store.acl.policy(named: "p") != nil) }
+        for server in world.cluster.serverAgents {
+            expect(server.server?.store.acl.policy(named: "p") != nil)
+        }
     }
 
     @Test func newPolicy_isReplicated_fromALaggingServer() throws {
@@ -50,13 +57,23 @@ struct ACLDatacentersTests {
     }
 
     @Test func globalToken_isDeletedInThePrimaryDatacenter_overTheSecond() throws {
-        let made = world.send("PUT", "/v1/acl/token", #"{"Description":"x"}"#, at: second.name)?.text ?? ""
+        let made =
+            world.send(
+                "PUT",
+                "/v1/acl/token",
+                #"{"Description":"x"}"#,
+                at: second.name
+            )?.text ?? ""
+
         let accessor = JSONValue.reading(Array(made.utf8))?["AccessorID"]?.text ?? ""
         world.advance(by: .seconds(5))
         expect(second.server?.store.acl.tokens[other: .uuid(accessor)] != nil)
         expectEqual(world.send("DELETE", "/v1/acl/token/" + accessor, at: second.name)?.status, 200)
+
         world.advance(by: .seconds(5))
-        for server in world.cluster.serverAgents { expectNil(server.server?.store.acl.tokens[other: .uuid(accessor)]) }
+        for server in world.cluster.serverAgents {
+            expectNil(server.server?.store.acl.tokens[other: .uuid(accessor)])
+        }
     }
 
     @Test func replicationStatus_namesTheSourceDatacenter() throws {

@@ -15,7 +15,9 @@ struct ClusterACLTests {
             json: """
                 "acl": {"enabled": true, "default_policy": "deny"\(more), "tokens": {"initial_management": "\(secret)",
                 "agent": "\(secret)", "agent_recovery": "5b0b1c1b-7a0d-43a6-a1a2-7d6f33f3d2aa"}}
-                """)
+                """
+        )
+
         lab.settle()
         return lab
     }
@@ -39,9 +41,14 @@ struct ClusterACLTests {
         let lab = Self.lab()
         let client = lab.clients.lowerBound
         try expect(authorizer(Self.secret, client, in: lab).allows(.write, .acl))
-        for server in lab.servers { lab.crash(server) }
+
+        for server in lab.servers {
+            lab.crash(server)
+        }
+
         lab.run(for: .seconds(40))
         try expect(authorizer(Self.secret, client, in: lab).allows(.write, .acl))
+
         let unknown = try authorizer("0e5cf0a5-6f1e-4ea5-a68d-0b0d7b6f4b26", client, in: lab)
         expectEqual(unknown.accessorID, "primary-dc-down")
         expect(!unknown.allows(.read, .key("a")))
@@ -52,7 +59,11 @@ struct ClusterACLTests {
             let lab = Self.lab(#", "down_policy": "\#(policy)""#)
             let client = lab.clients.lowerBound
             _ = try authorizer(Self.secret, client, in: lab)
-            for server in lab.servers { lab.crash(server) }
+
+            for server in lab.servers {
+                lab.crash(server)
+            }
+
             lab.run(for: .seconds(40))
             try expectEqual(authorizer(Self.secret, client, in: lab).allows(.write, .key("a")), isAllowed)
         }
@@ -83,11 +94,20 @@ struct ClusterACLTests {
     }
 
     @Test func difference_listsNewAndRemovedRecords() {
-        var (here, there) = (ACLTables(), ACLTables())
-        for policy in ACLPolicy.builtin { there.policies.insert(policy.hashed, index: 1) }
+        var here = ACLTables()
+        var there = ACLTables()
+        for policy in ACLPolicy.builtin {
+            there.policies.insert(policy.hashed, index: 1)
+        }
+
         here.policies.insert(ACLPolicy(id: "10000000-0000-0000-0000-000000000001", name: "old"), index: 1)
         var token = ACLToken.management(
-            accessor: "20000000-0000-0000-0000-000000000001", secret: "s", description: "", at: lab0)
+            accessor: "20000000-0000-0000-0000-000000000001",
+            secret: "s",
+            description: "",
+            at: lab0
+        )
+
         there.tokens.insert(token, index: 2)
         token.secretID = "l"
         token.accessorID = "20000000-0000-0000-0000-000000000002"

@@ -9,7 +9,9 @@ import Testing
 struct AgentWorkTests {
     private let agent: TestAgent
 
-    init() throws { agent = try TestAgent() }
+    init() throws {
+        agent = try TestAgent()
+    }
 
     @Test func coordinate_isSentOnce_andAgainAfterAFailure() {
         let updates = CoordinateUpdates(of: agent)
@@ -17,9 +19,11 @@ struct AgentWorkTests {
         updates.sendLater()
         agent.advance(by: .seconds(60))
         expect(agent.coordinates.isEmpty)
+
         agent.failure = nil
         agent.advance(by: .seconds(60))
         expectEqual(agent.coordinates, [.origin])
+
         updates.sendLater()
         agent.advance(by: .seconds(60))
         expectEqual(agent.coordinates.count, 1)
@@ -33,6 +37,7 @@ struct AgentWorkTests {
         work.begin(event)
         expectEqual(agent.orders, [.run(.line("yes"))])
         expectEqual(work.count, 1)
+
         work.end()
         expectEqual(agent.orders.last, .kill)
         expectEqual(work.count, 0)

@@ -13,6 +13,7 @@ struct LargeClusterTests {
         expectEqual(cluster.agents[5].local.antiEntropy.clusterSize, 131)
         expect(cluster.agents[0].isFollowed)
         expect(!cluster.agents[5].isFollowed)
+
         try world.inject(.crash("c130"))
         world.advance(by: .seconds(60))
         expectEqual(cluster.memberStatus(of: cluster.agents[130], seenBy: cluster.agents[5]), .failed)
@@ -29,18 +30,26 @@ struct LargeClusterTests {
             let members = try world.json("GET", "/v1/agent/members", at: name).elements
             return members.filter { $0["Status"] == .number(4) }.compactMap { $0["Name"]?.text }
         }
+
         try world.inject(.crash("c130"))
         world.advance(by: .seconds(2))
         expectEqual(try failed(at: "c5"), [])
+
         world.advance(by: .seconds(20))
-        for name in ["s1", "c5", "c6"] { expectEqual(try failed(at: name), ["c130"]) }
+        for name in ["s1", "c5", "c6"] {
+            expectEqual(try failed(at: name), ["c130"])
+        }
     }
 
     @Test func equalBodies_shareTheirMemory() {
         var last = LastBody()
-        func address(_ bytes: [UInt8]) -> UnsafeRawPointer? { bytes.withUnsafeBytes(\.baseAddress) }
+        func address(_ bytes: [UInt8]) -> UnsafeRawPointer? {
+            bytes.withUnsafeBytes(\.baseAddress)
+        }
+
         let first = last.share([UInt8](repeating: 7, count: 2_003))
         expectEqual(address(last.share([UInt8](repeating: 7, count: 2_003))), address(first))
+
         for place in [0, 1_000, 2_002] {
             var other = last.share(first)
             other[place] = 8
@@ -49,7 +58,8 @@ struct LargeClusterTests {
     }
 
     @Test func serverList_isShuffledLessOften_withManyAgentsForEachServer() {
-        var (servers, random) = (ServerList(), SeededRandom(seed: 1))
+        var servers = ServerList()
+        var random = SeededRandom(seed: 1)
         servers.add(0)
         let delays = (0..<50).map { _ in servers.rebalanceDelay(members: 5, using: &random) }
         expect(delays.allSatisfy { $0 >= .seconds(120) && $0 < .seconds(180) })
@@ -59,6 +69,7 @@ struct LargeClusterTests {
     @Test func serversOfAGroup_shareTheirState() throws {
         let world = try TestWorld(servers: 3)
         expect(world.put("color", "blue", at: "s1"))
+
         world.advance(by: .seconds(1))
         let stores = world.cluster.serverAgents.compactMap { $0.server?.store }
         expectEqual(stores.map { $0.kv.pairs.count }, [1, 1, 1])
@@ -70,6 +81,7 @@ struct LargeClusterTests {
     @Test func cluster_isFreed_whenNobodyNeedsIt() throws {
         weak var server: Server?
         weak var client: Agent?
+
         do {
             let world = try TestWorld(servers: 3, clients: 1)
             expect(world.put("color", "blue", at: "s1"))
@@ -77,6 +89,7 @@ struct LargeClusterTests {
             server = world.cluster.agents[0].server
             client = world.cluster.agents[3]
         }
+
         expectNil(server)
         expectNil(client)
     }

@@ -22,7 +22,8 @@ final class TestAgent: RunningAgent {
 
     init() throws {
         let plan = try AgentPlan.development("disable_remote_exec = false")
-        (identity, configuration) = (plan.identity, plan.configuration)
+        identity = plan.identity
+        configuration = plan.configuration
     }
 
     func advance(by duration: Duration) {
@@ -40,20 +41,33 @@ final class TestAgent: RunningAgent {
 
     // MARK: RunningAgent
 
-    func later(_ delay: Duration, _ work: @escaping () -> Void) -> EventID { queue.schedule(at: now + delay, work) }
-    func cancel(_ event: EventID) { queue.cancel(event) }
+    func later(_ delay: Duration, _ work: @escaping () -> Void) -> EventID {
+        queue.schedule(at: now + delay, work)
+    }
+
+    func cancel(_ event: EventID) {
+        queue.cancel(event)
+    }
+
     func log(_ level: LogLevel, _ line: AgentLog.Line) {}
 
     func readKey(
-        _ key: KVKey, _ consistency: ConsistencyMode, _ purpose: String, _ completed: @escaping Completion<[UInt8]?>
-    ) { completed(answer(document)) }
+        _ key: KVKey,
+        _ consistency: ConsistencyMode,
+        _ purpose: String,
+        _ completed: @escaping Completion<[UInt8]?>
+    ) {
+        completed(answer(document))
+    }
 
     func write(_ command: Command, _ completed: @escaping Completion<CommandResult>) {
         completed(answer(.accepted(true)))
     }
 
     func send(_ coordinate: Coordinate, _ completed: @escaping Completion<Void>) {
-        if failure == nil { coordinates.append(coordinate) }
+        if failure == nil {
+            coordinates.append(coordinate)
+        }
         completed(answer(()))
     }
 
@@ -62,5 +76,7 @@ final class TestAgent: RunningAgent {
         return CommandID(number: UInt64(orders.count))
     }
 
-    func order(_ order: CommandOrder, to command: CommandID) { orders.append(order) }
+    func order(_ order: CommandOrder, to command: CommandID) {
+        orders.append(order)
+    }
 }

@@ -12,9 +12,12 @@ struct AnswerFormTests {
     }
 
     @Test(arguments: [
-        ("1.16", nil), ("1.20.0", "text/plain; charset=utf-8"), ("1.21", "application/json"),
+        ("1.16", nil),
+        ("1.20.0", "text/plain; charset=utf-8"),
+        ("1.21", "application/json"),
         ("1.22", "application/json; charset=utf-8"),
-    ]) func emptyAnswer_hasAType(release: String, type: String?) throws {
+    ])
+    func emptyAnswer_hasAType(release: String, type: String?) throws {
         let world = try self.world(release)
         expectEqual(world.send("PUT", "/v1/agent/maintenance?enable=false").headers[.contentType], type)
     }
@@ -22,8 +25,13 @@ struct AnswerFormTests {
     @Test func emptyAnswer_toADelete_hasTheTypeOfTheRequest() throws {
         let world = try self.world("1.22")
         let id =
-            try world.json("POST", "/v1/query", #"{"Name":"q","Service":{"Service":"web"}}"#, at: "node1")["ID"]?.shown
-            ?? ""
+            try world.json(
+                "POST",
+                "/v1/query",
+                #"{"Name":"q","Service":{"Service":"web"}}"#,
+                at: "node1"
+            )["ID"]?.shown ?? ""
+
         let answer = world.send("DELETE", "/v1/query/\(id)", headers: [("Content-Type", "text/x")])
         expectEqual(answer.headers[.contentType], "text/x")
     }
@@ -33,15 +41,19 @@ struct AnswerFormTests {
         func ask() -> RequestID {
             world.submit("GET", "/v1/kv/?recurse&wait=60s&index=\(world.index("/v1/kv/?recurse")!)")
         }
+
         world.write("/v1/kv/a", "1")
-        let (early, monitor) = (ask(), world.submit("GET", "/v1/agent/monitor"))
+        let early = ask()
+        let monitor = world.submit("GET", "/v1/agent/monitor")
         world.advance(by: .seconds(29))
         world.write("/v1/kv/a", "2")
         expectEqual(world.answer(to: early)?.status, .ok)
+
         let late = ask()
         world.advance(by: .seconds(30))
         expectEqual(world.hangUps[monitor], .emptyReply)
         expect(world.isWaiting(late))
+
         world.write("/v1/kv/a", "3")
         expect(!world.isWaiting(late))
         expectNil(world.answer(to: late))
@@ -54,9 +66,8 @@ struct AnswerFormTests {
         expectEqual(world.answer(to: id)?.status, .notFound)
     }
 
-    @Test(arguments: [("2.0.2", 400, 400), ("2.0.3", 413, 400), ("2.1", 413, 413)]) func largeBody_isRefused(
-        release: String, registration: Int, node: Int
-    ) throws {
+    @Test(arguments: [("2.0.2", 400, 400), ("2.0.3", 413, 400), ("2.1", 413, 413)])
+    func largeBody_isRefused(release: String, registration: Int, node: Int) throws {
         let world = try self.world(release)
         let body = String(repeating: "x", count: 600_000)
         expectEqual(world.text("PUT", "/v1/agent/service/register", body).status, registration)
@@ -69,8 +80,10 @@ struct AnswerFormTests {
         let store = try require(world.cluster.agents[0].server?.store)
         var watch = WatchSet()
         let found = store.checkServiceNodes("web", tags: nil, watch: &watch).value
+
         for release in [ConsulRelease.v1_16, .v1_22, .v1_16] {
-            var (cached, direct) = (JSONWriter(release), JSONWriter(release))
+            var cached = JSONWriter(release)
+            var direct = JSONWriter(release)
             found[0].write(to: &cached)
             found[0].value.write(to: &direct)
             expectEqual(cached.bytes, direct.bytes)

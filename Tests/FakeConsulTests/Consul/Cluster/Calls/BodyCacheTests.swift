@@ -6,15 +6,23 @@ import Testing
 @testable import FakeConsul
 
 struct BodyCacheTests {
-    private final class Counter { var writes = 0 }
+    private final class Counter {
+        var writes = 0
+    }
+
     private let counter = Counter()
     private let agent: Agent
 
     init() throws {
         let plan = try AgentPlan.development("")
         agent = Agent(
-            number: 0, identity: plan.identity, configuration: plan.configuration, server: nil,
-            random: SeededRandom(seed: 1), startingAt: Instant(nanoseconds: 0))
+            number: 0,
+            identity: plan.identity,
+            configuration: plan.configuration,
+            server: nil,
+            random: SeededRandom(seed: 1),
+            startingAt: Instant(nanoseconds: 0)
+        )
     }
 
     private func reply(_ version: UInt64?, size: Int = 1) -> Reply {
@@ -28,8 +36,15 @@ struct BodyCacheTests {
 
     private func caller(_ path: String = "/v1/x", pretty: Bool = false) -> Caller {
         Caller(
-            id: RequestID(slot: 0, serial: 1), agent: agent, form: ResponseForm(pretty: pretty), path: path, query: "",
-            client: nil, startedAt: Instant(nanoseconds: 0), metric: MetricsKey(.apiHTTP))
+            id: RequestID(slot: 0, serial: 1),
+            agent: agent,
+            form: ResponseForm(pretty: pretty),
+            path: path,
+            query: "",
+            client: nil,
+            startedAt: Instant(nanoseconds: 0),
+            metric: MetricsKey(.apiHTTP)
+        )
     }
 
     private func text(_ reply: Reply) -> String? {
@@ -38,14 +53,16 @@ struct BodyCacheTests {
     }
 
     @Test func sameVersion_isWrittenOnce() {
-        var (cache, last) = (BodyCache(), LastBody())
+        var cache = BodyCache()
+        var last = LastBody()
         let texts = [1, 1, 2].map { text(cache.written(reply($0), for: caller(), after: &last)) }
         expectEqual(texts, ["\"x\"", "\"x\"", "\"x\""])
         expectEqual(counter.writes, 2)
     }
 
     @Test func otherRequest_orOtherForm_isWrittenAnew() {
-        var (cache, last) = (BodyCache(), LastBody())
+        var cache = BodyCache()
+        var last = LastBody()
         for caller in [caller(), caller("/v1/y"), caller(pretty: true)] {
             _ = cache.written(reply(1), for: caller, after: &last)
         }
@@ -53,28 +70,35 @@ struct BodyCacheTests {
     }
 
     @Test func olderVersions_areDropped() {
-        var (cache, last) = (BodyCache(), LastBody())
-        for version: UInt64 in [1, 2, 1] { _ = cache.written(reply(version), for: caller("/\(version)"), after: &last) }
+        var cache = BodyCache()
+        var last = LastBody()
+        for version: UInt64 in [1, 2, 1] {
+            _ = cache.written(reply(version), for: caller("/\(version)"), after: &last)
+        }
         expectEqual(counter.writes, 3)
     }
 
     @Test func replyWithoutVersion_isLeftAlone() {
-        var (cache, last) = (BodyCache(), LastBody())
+        var cache = BodyCache()
+        var last = LastBody()
         expectNil(text(cache.written(reply(nil), for: caller(), after: &last)))
         expectEqual(counter.writes, 0)
     }
 
     @Test func memory_isLimited() {
-        var (cache, last) = (BodyCache(), LastBody())
+        var cache = BodyCache()
+        var last = LastBody()
         for number in 0..<20 {
             _ = cache.written(reply(1, size: 1 << 20 - 100), for: caller("/\(number)"), after: &last)
         }
+
         _ = cache.written(reply(1, size: 1 << 20 - 100), for: caller("/0"), after: &last)
         expectEqual(counter.writes, 21)
     }
 
     @Test func restoredSnapshot_isSeenAtOnce() throws {
-        let (saved, other) = (try TestWorld(), try TestWorld())
+        let saved = try TestWorld()
+        let other = try TestWorld()
         _ = saved.send("PUT", "/v1/kv/all/x", body: Array("old".utf8))
         _ = other.send("PUT", "/v1/kv/all/x", body: Array("new".utf8))
         let snapshot = saved.send("GET", "/v1/snapshot").body
@@ -87,9 +111,14 @@ struct BodyCacheTests {
         let world = try TestWorld()
         for number in 1...3 {
             let id = "web-\(number)"
-            _ = world.send("PUT", "/v1/agent/service/register", body: Array(#"{"Name":"web","ID":"\#(id)"}"#.utf8))
+            _ = world.send(
+                "PUT",
+                "/v1/agent/service/register",
+                body: Array(#"{"Name":"web","ID":"\#(id)"}"#.utf8)
+            )
             expect(world.text("GET", "/v1/agent/services").text.contains(id))
             expect(world.text("GET", "/v1/catalog/service/web").text.contains(id))
+
             _ = world.send("PUT", "/v1/kv/all/\(number)", body: [1])
             expect(world.text("GET", "/v1/kv/all?recurse").text, contains: "all/\(number)")
         }

@@ -6,7 +6,9 @@ import Testing
 @testable import FakeConsul
 
 struct RequestBookTests {
-    private func id(_ number: UInt64) -> RequestID { RequestID(slot: 0, serial: number) }
+    private func id(_ number: UInt64) -> RequestID {
+        RequestID(slot: 0, serial: number)
+    }
 
     @Test func request_isOpen_untilItsAnswer() {
         var book = RequestBook()
@@ -23,6 +25,7 @@ struct RequestBookTests {
         book.await(id(1), at: 3)
         book.stall(id(1))
         expectEqual(book.stuckCount, 1)
+
         let waited = [book.forget(id(1)), book.forget(id(1))]
         expectEqual(waited, [true, false])
         expect(book.open.isEmpty)
@@ -39,7 +42,10 @@ struct RequestBookTests {
 
     @Test func endedAgent_endsItsWaits_inTheOrderOfTheRequests() {
         var book = RequestBook()
-        for number in [5, 2, 9] as [UInt64] { book.await(id(number), at: 1) }
+        for number in [5, 2, 9] as [UInt64] {
+            book.await(id(number), at: 1)
+        }
+
         book.await(id(7), at: 2)
         let ended = book.endWaits(at: 1)
         expectEqual(ended, [id(2), id(5), id(9)])

@@ -18,6 +18,7 @@ struct CoordinateUpdatesTests {
         var known = known(lab)
         expectEqual(known.count, 5)
         expect(known.values.allSatisfy { $0.height == 0.0002 })
+
         // The last client is slow from now on, and nobody else.
         let slow = lab.cluster.agents[4]
         lab.act { cluster in
@@ -25,15 +26,20 @@ struct CoordinateUpdatesTests {
             cluster.links.change(.groups([[slow.machine], others]), id: 1) { $0.latency = .milliseconds(20) }
             cluster.topologyChanged()
         }
+
         lab.run(for: .seconds(45))
         known = self.known(lab)
-        let distances = known.filter { $0.key != slow.identity.nodeName }.map { name, coordinate in
-            coordinate.distance(to: known[slow.identity.nodeName] ?? .origin) ?? 0
-        }
+        let distances =
+            known
+            .filter { $0.key != slow.identity.nodeName }
+            .map { name, coordinate in
+                coordinate.distance(to: known[slow.identity.nodeName] ?? .origin) ?? 0
+            }
         expect(distances.allSatisfy { abs($0 - 40_000_000) < 1_000 })
     }
 
-    @Test(arguments: 1...20) func firstCoordinate_isSentAfter15To30Seconds(seed: UInt64) throws {
+    @Test(arguments: 1...20)
+    func firstCoordinate_isSentAfter15To30Seconds(seed: UInt64) throws {
         let start = TestWorld.startTime
         let cluster = World(WorldPlan(agents: [try .development("")], seed: seed), now: start).cluster
         cluster.advance(to: start + .seconds(15))
@@ -47,8 +53,12 @@ struct CoordinateUpdatesTests {
         lab.run(for: .seconds(45))
         let client = lab.cluster.agents[3].identity.nodeName
         expect(known(lab)[client] != nil)
-        expectEqual(lab.ask("PUT", "/v1/catalog/deregister", #"{"Node":"\#(client)"}"#, at: 0).status, 200)
+        expectEqual(
+            lab.ask("PUT", "/v1/catalog/deregister", #"{"Node":"\#(client)"}"#, at: 0).status,
+            200
+        )
         expectNil(known(lab)[client])
+
         lab.run(for: .seconds(200))
         expect(known(lab)[client] != nil)
     }

@@ -12,7 +12,12 @@ struct DurableStateTests {
 
     private func snapshot(at index: LogIndex, term: Term = 1) -> [UInt8] {
         let mark = SnapshotMark(
-            index: index, term: term, configuration: LogEntryBinaryTests.configuration, configurationIndex: 1)
+            index: index,
+            term: term,
+            configuration: LogEntryBinaryTests.configuration,
+            configurationIndex: 1
+        )
+
         let test = TestStore()
         test.set("a", at: index)
         return DurableSnapshot(mark: mark, state: test.store.snapshot).binaryForm
@@ -22,7 +27,9 @@ struct DurableStateTests {
         try MemoryDisk(snapshot: snapshot, records: records.map(\.binaryForm)).read()
     }
 
-    @Test func emptyInput_givesNothing() throws { try expect(made(of: []).isEmpty) }
+    @Test func emptyInput_givesNothing() throws {
+        try expect(made(of: []).isEmpty)
+    }
 
     @Test func interruptedBootstrap_countsAsEmpty() throws {
         try expect(made(of: [.vote(term: 1, votedFor: nil)]).isEmpty)
@@ -32,7 +39,12 @@ struct DurableStateTests {
 
     @Test func records_restoreLogTermAndVote() throws {
         let state = try made(of: [
-            .vote(term: 1, votedFor: nil), entry(1), entry(2), entry(3), .truncate(from: 2), entry(2, term: 2),
+            .vote(term: 1, votedFor: nil),
+            entry(1),
+            entry(2),
+            entry(3),
+            .truncate(from: 2),
+            entry(2, term: 2),
             .vote(term: 2, votedFor: ServerID("a")),
         ])
         expect(!state.isEmpty)
@@ -61,7 +73,10 @@ struct DurableStateTests {
     }
 
     @Test func snapshot_isFollowedByItsEntries() throws {
-        let state = try made(from: snapshot(at: 5), of: [.vote(term: 1, votedFor: nil), entry(6), entry(7)])
+        let state = try made(
+            from: snapshot(at: 5),
+            of: [.vote(term: 1, votedFor: nil), entry(6), entry(7)]
+        )
         expectEqual(state.raft.log.snapshotIndex, 5)
         expectEqual(state.raft.log.firstIndex, 6)
         expectEqual(state.raft.log.lastIndex, 7)
@@ -88,6 +103,7 @@ struct DurableStateTests {
     @Test func brokenSnapshots_throwAndNeverTrap() {
         let good = snapshot(at: 5)
         #expect(throws: FormatError("1 bytes too many")) { try DurableStateBuilder(snapshot: good + [0]) }
+
         var mutator = Mutator(seed: 12, alphabet: Array(0...255))
         for _ in 0..<5_000 {
             guard var builder = try? DurableStateBuilder(snapshot: mutator.mutate(good)) else { continue }

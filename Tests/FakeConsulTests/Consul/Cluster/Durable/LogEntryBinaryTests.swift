@@ -32,9 +32,12 @@ struct LogEntryBinaryTests {
 
     @Test func records_roundTrip() throws {
         let records: [DurableRecord] = [
-            .vote(term: 3, votedFor: ServerID("a")), .vote(term: 0, votedFor: nil), .truncate(from: 9),
+            .vote(term: 3, votedFor: ServerID("a")),
+            .vote(term: 0, votedFor: nil),
+            .truncate(from: 9),
             .entry(Self.entry(1)),
         ]
+
         for record in records {
             let (copy, before, after) = try Samples.again(record)
             expectEqual(before, after)

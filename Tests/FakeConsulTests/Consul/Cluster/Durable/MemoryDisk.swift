@@ -9,7 +9,8 @@ struct MemoryDisk {
 
     mutating func keep(_ change: DurableChange) {
         switch change {
-        case .append(let record): records.append(record)
+        case .append(let record):
+            records.append(record)
         case .replace(let snapshot, let records):
             self.snapshot = snapshot
             self.records = records
@@ -18,7 +19,9 @@ struct MemoryDisk {
 
     func read() throws -> DurableState {
         var builder = try DurableStateBuilder(snapshot: snapshot)
-        for record in records { try builder.add(record) }
+        for record in records {
+            try builder.add(record)
+        }
         return try builder.finish()
     }
 }

@@ -19,13 +19,17 @@ struct PeersFileTests {
         try require(world.json("PUT", "/v1/session/create", "{}", at: name)["ID"]?.text)
     }
 
-    private func messages(of agent: Agent) -> [String] { agent.log.entries(from: 0).map(\.line.message) }
+    private func messages(of agent: Agent) -> [String] {
+        agent.log.entries(from: 0).map(\.line.message)
+    }
 
-    @Test(arguments: Effort.seeds(3)) func survivor_leadsAlone_withItsData(seed: UInt64) throws {
+    @Test(arguments: Effort.seeds(3))
+    func survivor_leadsAlone_withItsData(seed: UInt64) throws {
         let world = try TestWorld(servers: 3, clients: 1, json: Self.production, seed: seed)
         let kept = try session(at: "c1", in: world)
         let lost = try session(at: "s2", in: world)
         expect(world.put("lock?acquire=\(kept)", "x", at: "c1"))
+
         world.advance(by: .seconds(1))
         try world.inject(.crash(["s2", "s3"]))
         world.advance(by: .seconds(40))
@@ -35,6 +39,7 @@ struct PeersFileTests {
         let election = try require(world.advance(upTo: .seconds(10)) { world.leader != nil })
         expectAtLeast(election, .seconds(5), "\(election)")
         expect(world.put("a", "x", at: "c1"))
+
         world.advance(by: .seconds(70))
         try expectEqual(peers(at: "s1", in: world), ["s1"])
         try expectEqual(world.json("GET", "/v1/kv/lock", at: "s1").elements.first?["Session"]?.text, kept)
@@ -44,15 +49,18 @@ struct PeersFileTests {
         expectEqual(world.cluster.memberStatus(of: world["s2"], seenBy: world["c1"]), .failed)
     }
 
-    @Test(arguments: Effort.seeds(3)) func severalSurvivors_formOneGroup(seed: UInt64) throws {
+    @Test(arguments: Effort.seeds(3))
+    func severalSurvivors_formOneGroup(seed: UInt64) throws {
         let world = try TestWorld(servers: 5, seed: seed)
         try world.inject(.crash("s2"))
         expect(world.wait { world.put("a", "1", at: "s1") })
+
         world.advance(by: .seconds(1))
         try world.inject(.crash(["s3", "s4", "s5"]))
         try world.inject(.recover(["s1", "s2"]))
         expect(world.wait { world.leader != nil })
         expect(world.put("b", "2", at: "s2"))
+
         world.advance(by: .seconds(1))
         try expectEqual(peers(at: "s2", in: world), ["s1", "s2"])
         expectEqual(world.value(of: "a", at: "s2"), "1")
@@ -64,6 +72,7 @@ struct PeersFileTests {
         try world.inject(.crash(.followers))
         expect(!world.put("a", "1", at: leader))
         expectEqual(world.value(of: "a", at: leader), nil)
+
         try world.inject(.recover(Selector(stringLiteral: leader)))
         expectEqual(world.value(of: "a", at: leader), "1")
     }
@@ -73,6 +82,7 @@ struct PeersFileTests {
         try world.inject(.crash(["s2", "s3"]))
         try world.inject(.recover("s1"))
         expect(world.put("a", "1", at: "s1"))
+
         try world.inject(.restart(["s2", "s3"], wipingData: true))
         expect(world.wait { world["s1"].server?.raft.membership.latest.quorum == 2 })
         expectEqual(world.value(of: "a", at: "s3"), "1")
@@ -87,13 +97,15 @@ struct PeersFileTests {
     }
 
     @Test(arguments: [
-        ("", "EOF"), ("[{", "unexpected EOF"),
+        ("", "EOF"),
+        ("[{", "unexpected EOF"),
         (#"["10.1.0.1:8300"]"#, "json: cannot unmarshal string into Go value of type raft.configEntry"),
         (#"{"id":"a"}"#, "json: cannot unmarshal object into Go value of type []raft.configEntry"),
         (
             #"[{"id":"a","address":"b","non_voter":"false"}]"#,
             "json: cannot unmarshal string into Go struct field configEntry.non_voter of type bool"
-        ), ("[]", "need at least one voter in configuration: {[]}"),
+        ),
+        ("[]", "need at least one voter in configuration: {[]}"),
         (#"[{"address":"b"}]"#, "empty ID in configuration: {[{Voter  b}]}"),
         (#"[{"id":"a"}]"#, "empty address in configuration: {Voter a }"),
         (#"[{"id":"a","address":"b"},{"id":"a","address":"c"}]"#, "found duplicate ID in configuration: a"),
@@ -101,7 +113,8 @@ struct PeersFileTests {
             #"[{"id":"a","address":"b","non_voter":true}]"#,
             "need at least one voter in configuration: {[{Nonvoter a b}]}"
         ),
-    ]) func invalidFile_hasConsulsError(file: String, reason: String) throws {
+    ])
+    func invalidFile_hasConsulsError(file: String, reason: String) throws {
         var plan = try AgentPlan.development()
         #expect(throws: FormatError(Self.prefix + "recovery failed to parse peers.json: " + reason)) {
             try plan.recover(from: Array(file.utf8))
@@ -112,8 +125,16 @@ struct PeersFileTests {
 
     /// Returns a cluster of three servers, of which only s1 is left. That one finds a file in its data directory.
     private func survivor(finding file: @escaping (Agent) -> String) throws -> TestWorld {
-        var plan = try WorldPlan.deployed((1...3).map { ("s\($0)", #""server":true,"bootstrap_expect":3"#) })
-        for number in plan.agents.indices { plan.agents[number].durable = DurableState() }
+        var plan = try WorldPlan.deployed(
+            (1...3).map {
+                ("s\($0)", #""server":true,"bootstrap_expect":3"#)
+            }
+        )
+
+        for number in plan.agents.indices {
+            plan.agents[number].durable = DurableState()
+        }
+
         let world = TestWorld(plan)
         try world.inject(.crash(["s2", "s3"]))
         let content = Array(file(world["s1"]).utf8)
@@ -123,10 +144,15 @@ struct PeersFileTests {
     }
 
     @Test func restart_ingestsTheFile_andDeletesIt() throws {
-        let world = try survivor { #"[{"ID":"\#($0.identity.nodeID)","address":"127.0.0.1:28300","x":1}]"# }
+        let world = try survivor {
+            #"[{"ID":"\#($0.identity.nodeID)","address":"127.0.0.1:28300","x":1}]"#
+        }
         expect(world.put("a", "1", at: "s1"))
         expect(world.files.contains(.remove(.data, id: "raft/peers.json")))
-        expect(messages(of: world["s1"]), contains: "found peers.json file, recovering Raft configuration...")
+        expect(
+            messages(of: world["s1"]),
+            contains: "found peers.json file, recovering Raft configuration..."
+        )
         expect(messages(of: world["s1"]), contains: "deleted peers.json file after successful recovery")
     }
 
@@ -164,8 +190,12 @@ struct PeersFileTests {
         plan.durable = try AgentData(TestWorld(servers: 3)["s1"]).durable()
         try directory.ingestPeersFile(into: &plan)
         expect(folder.content("raft/peers.json").isEmpty)
+
         directory.close()
         let stored = try DataDirectory(folder.path).openRaft()
-        expectEqual(stored.raft.log.snapshot?.configuration.servers.map(\.id.name), [plan.identity.nodeID])
+        expectEqual(
+            stored.raft.log.snapshot?.configuration.servers.map(\.id.name),
+            [plan.identity.nodeID]
+        )
     }
 }

@@ -9,13 +9,17 @@ import Testing
 struct RestartTests {
     private var consul: TestWorld
 
-    init() throws { consul = try TestWorld(disk: MemoryDisk()) }
+    init() throws {
+        consul = try TestWorld(disk: MemoryDisk())
+    }
 
     private func restarted(after pause: Duration = .milliseconds(300)) throws -> TestWorld {
         try TestWorld(disk: consul.disk, now: consul.now + pause)
     }
 
-    private func index(_ response: Response) -> String? { response.headers[.consulIndex] }
+    private func index(_ response: Response) -> String? {
+        response.headers[.consulIndex]
+    }
 
     /// Without the new line at the end.
     private func text(_ response: Response) -> String {
@@ -35,14 +39,19 @@ struct RestartTests {
         expect(server.isLeader)
         expectEqual(server.leadership?.isEstablished, true)
         expectEqual(server.raft.term, term + 1)
+
         let after = again.send("GET", "/v1/kv/a")
         expectEqual(index(after), index(before))
         expectEqual(after.body, before.body)
+
         let last = server.raft.log.lastIndex
         expectGreaterThan(last, consul.world.cluster.agents[0].server!.raft.log.lastIndex)
         expectEqual(put("/v1/kv/b", "2", to: again), "true")
         expectEqual(index(again.send("GET", "/v1/kv/b")), String(last + 1))
-        expectEqual(again.send("GET", "/v1/status/leader").body, consul.send("GET", "/v1/status/leader").body)
+        expectEqual(
+            again.send("GET", "/v1/status/leader").body,
+            consul.send("GET", "/v1/status/leader").body
+        )
     }
 
     @Test func deletedKeys_keepTheIndex_afterARestart() throws {
@@ -70,9 +79,16 @@ struct RestartTests {
         let body =
             #"{"Node":"db","Address":"10.1.1.1","Service":{"Service":"sql","Port":5432},"Check":{"Name":"up","Status":"passing"}}"#
         expectEqual(put("/v1/catalog/register", body), "true")
+
         let again = try restarted()
-        for path in ["/v1/catalog/nodes", "/v1/catalog/services", "/v1/catalog/service/sql", "/v1/health/node/db"] {
-            let (before, after) = (consul.send("GET", path), again.send("GET", path))
+        for path in [
+            "/v1/catalog/nodes",
+            "/v1/catalog/services",
+            "/v1/catalog/service/sql",
+            "/v1/health/node/db",
+        ] {
+            let before = consul.send("GET", path)
+            let after = again.send("GET", path)
             expectEqual(before.body, after.body, "\(path)")
             expectEqual(index(before), index(after), "\(path)")
         }
@@ -82,11 +98,14 @@ struct RestartTests {
         let created = put("/v1/session/create", #"{"TTL":"10s","LockDelay":"0s"}"#)
         let id = String(created.split(separator: "\"").last { $0.count == 36 } ?? "")
         expectEqual(put("/v1/kv/lock?acquire=\(id)", "me"), "true")
+
         consul.advance(by: .seconds(15))
         let again = try restarted()
         expect(text(again.send("GET", "/v1/kv/lock")).contains(id))
+
         again.advance(by: .milliseconds(19_900))
         expect(text(again.send("GET", "/v1/session/info/\(id)")).contains(id))
+
         again.advance(by: .milliseconds(200))
         expectEqual(text(again.send("GET", "/v1/session/info/\(id)")), "[]")
         expect(!text(again.send("GET", "/v1/kv/lock")).contains(id))
@@ -101,20 +120,30 @@ struct RestartTests {
         let server = consul.world.cluster.agents[0].server!
         server.raft.timings.snapshotThreshold = 20
         server.raft.timings.trailingLogs = 5
-        for number in 0..<30 { _ = put("/v1/kv/k/\(number)", "\(number)") }
+
+        for number in 0..<30 {
+            _ = put("/v1/kv/k/\(number)", "\(number)")
+        }
+
         expectNil(consul.disk.snapshot)
         consul.advance(by: .seconds(31))
         expect(consul.disk.snapshot != nil)
+
         server.raft.timings.snapshotInterval = .zero
-        for number in 30..<57 { _ = put("/v1/kv/k/\(number)", "\(number)") }
+        for number in 30..<57 {
+            _ = put("/v1/kv/k/\(number)", "\(number)")
+        }
+
         _ = consul.send("DELETE", "/v1/kv/k/3")
         expect(consul.disk.snapshot != nil)
         expectLessThan(consul.disk.records.count, 25)
+
         let before = consul.send("GET", "/v1/kv/k?recurse")
         let again = try restarted()
         let after = again.send("GET", "/v1/kv/k?recurse")
         expectEqual(before.body, after.body)
         expectEqual(index(before), index(after))
+
         // And once more, from what the second life kept.
         expectEqual(put("/v1/kv/last", "x", to: again), "true")
         let third = try TestWorld(disk: again.disk, now: again.now)
@@ -124,7 +153,10 @@ struct RestartTests {
 
     /// Wherever the process ends, the state is that of a moment, and every answered write is in it.
     @Test func server_starts_fromEveryPrefixOfItsLog() throws {
-        for number in 0..<5 { _ = put("/v1/kv/k\(number)", "v") }
+        for number in 0..<5 {
+            _ = put("/v1/kv/k\(number)", "v")
+        }
+
         for count in consul.disk.records.indices {
             let disk = MemoryDisk(snapshot: nil, records: Array(consul.disk.records[...count]))
             let again = try TestWorld(disk: disk, now: consul.now)

@@ -8,9 +8,13 @@ import Testing
 struct ClusterFaultsTests {
     private let world: TestWorld
 
-    init() throws { world = try TestWorld(servers: 3, clients: 1) }
+    init() throws {
+        world = try TestWorld(servers: 3, clients: 1)
+    }
 
-    private func process(_ name: String) -> MachineCondition { world.cluster.links[world[name].machine] }
+    private func process(_ name: String) -> MachineCondition {
+        world.cluster.links[world[name].machine]
+    }
 
     // MARK: Processes
 
@@ -20,6 +24,7 @@ struct ClusterFaultsTests {
         expectEqual(process(old.name), .dead)
         expect(world.wait { world.leader != nil })
         expect(world.leader !== old)
+
         world.undo(crash)
         expectEqual(process(old.name), .running)
         expect(world.put("a", "1", at: world.follower.name))
@@ -31,6 +36,7 @@ struct ClusterFaultsTests {
         world.advance(by: .seconds(29))
         expectEqual(process("s1"), .dead)
         expectEqual(world.cluster.faults.active.count, 1)
+
         world.advance(by: .seconds(1))
         expectEqual(process("s1"), .running)
         expect(world.cluster.faults.active.isEmpty)
@@ -43,6 +49,7 @@ struct ClusterFaultsTests {
         let asked = { world.world.journalReader.count(JournalMatch(RequestMatch(agent: $0))) }
         expectEqual(asked("s1"), 0)
         expectEqual(asked("s1.dc2"), 1)
+
         try world.inject(.crash("s1"))
         expectEqual(world.cluster.links[world["s1"].machine], .dead)
         expectEqual(world.cluster.links[world["s1.dc2"].machine], .running)
@@ -54,6 +61,7 @@ struct ClusterFaultsTests {
         world.undo(one)
         expectEqual(process("s1"), .dead)
         expectEqual(process("s2"), .dead)
+
         world.undo(all)
         expectEqual(process("s1"), .running)
         expectEqual(process("s2"), .running)
@@ -64,6 +72,7 @@ struct ClusterFaultsTests {
         try world.inject(.restart("s1"))
         expectEqual(process("s1"), .running)
         expect(world.cluster.faults.active.isEmpty)
+
         try world.inject(.crash("s1"))
         world.undo(crash)
         world.advance(by: .seconds(40))
@@ -73,11 +82,13 @@ struct ClusterFaultsTests {
     @Test func restart_keepsOrWipesTheData() throws {
         let follower = world.follower.name
         expect(world.put("a", "1", at: "s1"))
+
         world.advance(by: .seconds(1))
         try world.inject(.restart("s1"))
         let lastIndex = { world[follower].server?.raft.log.lastIndex ?? 0 }
         try world.inject(.restart(.named(follower)))
         expectGreaterThan(lastIndex(), 0)
+
         try world.inject(.restart(.named(follower), wipingData: true))
         expectEqual(lastIndex(), 0)
     }
@@ -85,6 +96,7 @@ struct ClusterFaultsTests {
     @Test func heartbeatDuringAPause_keepsTheCheckPassing() throws {
         let check = #"{"Name":"web","TTL":"10s"}"#
         expectEqual(world.send("PUT", "/v1/agent/check/register", check, at: "c1")?.status, 200)
+
         let pause = try world.inject(.pause("c1"))
         let beat = world.submit("PUT", "/v1/agent/check/pass/web", at: "c1")
         world.advance(by: .seconds(15))
@@ -97,10 +109,13 @@ struct ClusterFaultsTests {
     @Test func pause_freezes_andResumeOrUndoThaws() throws {
         let pause = try world.inject(.pause("s2"))
         expectEqual(process("s2"), .frozen)
+
         let request = world.submit("GET", "/v1/status/leader", at: "s2")
         expectNil(world.answer(to: request))
+
         world.undo(pause)
         expect(world.wait { world.answer(to: request) != nil })
+
         try world.inject(.pause("s2"))
         try world.inject(.resume("s2"))
         expectEqual(process("s2"), .running)
@@ -121,6 +136,7 @@ struct ClusterFaultsTests {
         expectEqual(process("c1"), .running)
         expect(world.wait(.seconds(30)) { process("c1") == .dead })
         expect(world.wait(.seconds(30)) { status() == .left })
+
         world.undo(leave)
         expectEqual(process("c1"), .running)
         expect(world.wait(.seconds(60)) { status() == .alive })
@@ -141,6 +157,7 @@ struct ClusterFaultsTests {
         let partition = try world.inject(.partition([[.leader], [.followers, .clients]]))
         expectEqual(world.cluster.state.links.count, 6)
         expect(world.wait { world.leader != nil && world.leader !== old })
+
         world.undo(partition)
         expect(world.cluster.state.links.isEmpty)
         expect(world.wait { old.server?.raft.role == .follower })
@@ -152,9 +169,11 @@ struct ClusterFaultsTests {
         let lose = try world.inject(.lose("s2", Ratio(1, in: 4)))
         expectEqual(link()?.latency, LinkQuality.local.latency + .milliseconds(50))
         expectEqual(link()?.loss, Ratio(1, in: 4))
+
         world.undo(slow)
         expectEqual(link()?.latency, LinkQuality.local.latency)
         expectEqual(link()?.loss, Ratio(1, in: 4))
+
         world.undo(lose)
         expectNil(link())
     }
@@ -205,7 +224,9 @@ struct ClusterFaultsTests {
         expectEqual(world.refusal(.partition([["s1"], [.servers]])), "groups: s1 is in two groups")
         expect(world.refusal(.partition([[.follower], ["s9"]])) != nil)
         expectEqual(world.cluster.state, before)
-        var (a, b) = (stream, world.cluster.random.faults)
+
+        var a = stream
+        var b = world.cluster.random.faults
         expectEqual(a.next(), b.next())
     }
 
@@ -217,6 +238,7 @@ struct ClusterFaultsTests {
             world.advance(by: .seconds(60))
             return world.cluster.trace.hash
         }
+
         try expectEqual(run(), run())
     }
 }

@@ -12,30 +12,31 @@ struct FrozenServerTests {
     }
 
     /// Real servers accepted writes within 0.9 s, and had committed the failed write, in 6 of 6 runs.
-    @Test(arguments: 1...12 as ClosedRange<UInt64>) func followers_reelectTheirLeaderAtOnce_andKeepItsWrite(
-        _ seed: UInt64
-    ) throws {
+    @Test(arguments: 1...12 as ClosedRange<UInt64>)
+    func followers_reelectTheirLeaderAtOnce_andKeepItsWrite(_ seed: UInt64) throws {
         let world = try Self.cluster(seed: seed)
         let leader = try require(world.leader)
         expect(world.put("a", "old", at: leader.name))
+
         world.advance(by: .seconds(1))
         let thaw = world.now + .seconds(12)
         try world.inject(.pause("followers"), for: .seconds(12))
         world.advance(by: .milliseconds(200))
         let write = try require(world.send("PUT", "/v1/kv/a", "new", at: leader.name))
         expectEqual(write.text, "raft apply failed: leadership lost while committing log")
+
         world.advance(by: thaw - world.now)
         expect(world.wait(.milliseconds(900)) { leader.server?.leadership?.isEstablished == true })
         expectEqual(world.value(of: "a", at: leader.name), "new")
     }
 
     /// The freeze is longer than the lease of 2.5 s, and shorter than the followers' timeout of 5 s.
-    @Test(arguments: [Duration.zero, .seconds(1)]) func leader_stepsDown_afterAFreezeLongerThanItsLease(
-        _ idle: Duration
-    ) throws {
+    @Test(arguments: [Duration.zero, .seconds(1)])
+    func leader_stepsDown_afterAFreezeLongerThanItsLease(_ idle: Duration) throws {
         let world = try Self.cluster(seed: 1)
         let leader = try require(world.leader)
         expect(world.put("a", "1", at: "c1"))
+
         world.advance(by: idle)
         try world.inject(.pause("leader"), for: .seconds(3))
         let read = world.submit("GET", "/v1/status/leader", at: leader.name)
@@ -54,9 +55,18 @@ struct FrozenServerTests {
     /// Freezes the leader and a follower for 25 s, past the end of a session, and sends a write meanwhile.
     ///
     /// - Parameter idle: the time between the session's creation and the freeze. It is zero with a paused clock.
-    private static func wakeLeader(seed: UInt64, idle: Duration) throws -> (isSessionLost: Bool, write: String) {
+    private static func wakeLeader(
+        seed: UInt64,
+        idle: Duration
+    ) throws -> (isSessionLost: Bool, write: String) {
         let world = try cluster(seed: seed)
-        let session = try world.json("PUT", "/v1/session/create", #"{"TTL":"10s","NodeChecks":[]}"#, at: "c1")
+        let session = try world.json(
+            "PUT",
+            "/v1/session/create",
+            #"{"TTL":"10s","NodeChecks":[]}"#,
+            at: "c1"
+        )
+
         let id = try require(session["ID"]?.text)
         world.advance(by: idle)
         try world.inject(.pause("leader,follower"), for: .seconds(25))
@@ -65,16 +75,19 @@ struct FrozenServerTests {
         world.advance(by: .seconds(39))
         let info = try require(world.send("GET", "/v1/session/info/\(id)?stale", at: "c1"))
         expectEqual(info.status, 200)
+
         return (!info.text.contains(id), world.answer(to: write)?.text ?? "")
     }
 
     /// Real servers lost the session in 4 of 16 runs, and answered "leadership lost" in 0 of 15.
-    @Test(arguments: [Duration.zero, .milliseconds(400)]) func wakingLeader_sometimesEndsAnOverdueSession(
-        _ idle: Duration
-    ) throws {
+    @Test(arguments: [Duration.zero, .milliseconds(400)])
+    func wakingLeader_sometimesEndsAnOverdueSession(_ idle: Duration) throws {
         let runs = try Effort.seeds(48).map { try Self.wakeLeader(seed: $0, idle: idle) }
         let lost = runs.count { $0.isSessionLost }
-        if Effort.isHigh { print("idle for \(idle): the session was lost in \(lost) of \(runs.count) runs") }
+        if Effort.isHigh {
+            print("idle for \(idle): the session was lost in \(lost) of \(runs.count) runs")
+        }
+
         expectAtLeast(lost, runs.count / 16, "\(lost) of \(runs.count)")
         expectAtMost(lost, runs.count / 2, "\(lost) of \(runs.count)")
         expectEqual(runs.count { $0.write.contains("leadership lost") }, 0)
@@ -83,7 +96,13 @@ struct FrozenServerTests {
     @Test func expiredSession_endsAtTheNextAttempt_whenItsServerLeadsAgain() throws {
         let world = try TestWorld(servers: 3)
         let leader = try require(world.leader)
-        let session = try world.json("PUT", "/v1/session/create", #"{"TTL":"10s","NodeChecks":[]}"#, at: leader.name)
+        let session = try world.json(
+            "PUT",
+            "/v1/session/create",
+            #"{"TTL":"10s","NodeChecks":[]}"#,
+            at: leader.name
+        )
+
         let id = try require(session["ID"]?.text)
         world.advance(by: .seconds(19))
         try world.inject(.pause("leader"), for: .milliseconds(1_500))
@@ -91,8 +110,13 @@ struct FrozenServerTests {
         world.advance(by: .seconds(8))
         expect(leader.isLeader)
         expectEqual(world.send("PUT", "/v1/session/renew/\(id)", at: leader.name)?.status, 200)
+
         let wait = world.advance(upTo: .seconds(30)) { leader.server?.store.sessions[id] == nil }
-        expectEqual(wait.map { $0 > .seconds(3) && $0 < .seconds(4) }, true, "\(String(describing: wait))")
+        expectEqual(
+            wait.map { $0 > .seconds(3) && $0 < .seconds(4) },
+            true,
+            "\(String(describing: wait))"
+        )
     }
 
     @Test func unreadMessages_stayFew_duringALongFreeze() throws {
@@ -100,10 +124,12 @@ struct FrozenServerTests {
         let leader = try require(world.leader)
         let follower = world.follower
         let pause = try world.inject(.pause(Selector(stringLiteral: follower.name)))
+
         for number in 0..<20 {
             expect(world.put("a", "\(number)", at: leader.name))
             world.advance(by: .seconds(5))
         }
+
         expectEqual(follower.server?.unreadMessages.count, 3)
         world.undo(pause)
         world.advance(by: .seconds(1))
@@ -113,7 +139,13 @@ struct FrozenServerTests {
 
     @Test func ttlCheck_expires_beforeAWaitingRequestIsRead() throws {
         let world = try TestWorld(servers: 1, clients: 1)
-        try world.json("PUT", "/v1/agent/check/register", #"{"Name":"beat","TTL":"2s","Status":"passing"}"#, at: "c1")
+        try world.json(
+            "PUT",
+            "/v1/agent/check/register",
+            #"{"Name":"beat","TTL":"2s","Status":"passing"}"#,
+            at: "c1"
+        )
+
         try world.inject(.pause("c1"), for: .seconds(3))
         let read = world.submit("GET", "/v1/agent/checks", at: "c1")
         world.advance(by: .seconds(4))

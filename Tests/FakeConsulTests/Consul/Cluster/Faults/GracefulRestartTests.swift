@@ -32,22 +32,24 @@ struct GracefulRestartTests {
     // MARK: Locks
 
     /// A real session ended after 0.4 to 0.6 s, and the rival had the lock after 15.4 to 15.6 s.
-    @Test(arguments: [1, 2, 3] as [UInt64]) func lock_isLost_andBlockedForTheLockDelay(seed: UInt64) throws {
+    @Test(arguments: [1, 2, 3] as [UInt64])
+    func lock_isLost_andBlockedForTheLockDelay(seed: UInt64) throws {
         let world = try TestWorld(servers: 3, clients: 2, json: Self.production, seed: seed)
         let (holder, rival) = try lock(in: world)
         let start = world.now
         try world.inject(.restart("c1", graceful: true))
         expect(world.wait(.seconds(1)) { !exists(holder, in: world) })
+
         world.advance(by: start + .milliseconds(14_900) - world.now)
         expectEqual(process("c1", in: world), .running)
         expect(!world.put("lock?acquire=\(rival)", "", at: "c2"))
+
         world.advance(by: .milliseconds(1_200))
         expect(world.put("lock?acquire=\(rival)", "", at: "c2"))
     }
 
-    @Test(arguments: [(false, "{}"), (true, #"{"leave_on_terminate":false}"#)]) func lock_survives_withoutALeave(
-        graceful: Bool, json: String
-    ) throws {
+    @Test(arguments: [(false, "{}"), (true, #"{"leave_on_terminate":false}"#)])
+    func lock_survives_withoutALeave(graceful: Bool, json: String) throws {
         let world = try TestWorld(servers: 3, clients: 2, json: json)
         let (holder, rival) = try lock(in: world)
         try world.inject(.restart("c1", graceful: graceful))
@@ -69,12 +71,15 @@ struct GracefulRestartTests {
         expectEqual(status(of: "c1", in: world), .left)
         try expectEqual(world.json("GET", "/v1/catalog/service/web", at: "s1").elements.count, 0)
         expect(world.cluster.faults[restart] != nil)
+
         world.advance(by: .milliseconds(900))
         expectEqual(process("c1", in: world), .dead)
+
         world.advance(by: .milliseconds(100))
         expectEqual(process("c1", in: world), .running)
         expect(world.cluster.faults.active.isEmpty)
         expect(world.cluster.faults.restarts.isEmpty)
+
         world.advance(by: .seconds(10))
         try expectEqual(world.json("GET", "/v1/catalog/service/web", at: "s1").elements.count, 1)
     }
@@ -84,9 +89,13 @@ struct GracefulRestartTests {
         let name = world.follower.name
         try world.inject(.restart(.named(name), graceful: true))
         expect(world.wait(.milliseconds(10)) { process(name, in: world) == .dead })
+
         world.advance(by: .seconds(2))
         expectEqual(process(name, in: world), .running)
-        expectEqual(world.leader?.server?.raft.membership.latest.hasVote(ServerID(world[name].identity.nodeID)), true)
+        expectEqual(
+            world.leader?.server?.raft.membership.latest.hasVote(ServerID(world[name].identity.nodeID)),
+            true
+        )
     }
 
     @Test func leader_leavesFirst_withLeaveOnTerminate() throws {
@@ -96,26 +105,41 @@ struct GracefulRestartTests {
         world.advance(by: .seconds(1))
         expect(world.leader != nil)
         expect(world.leader !== old)
-        let rest = try require(world.advance(upTo: .seconds(20)) { process(old.name, in: world) == .dead })
+
+        let rest = try require(
+            world.advance(upTo: .seconds(20)) {
+                process(old.name, in: world) == .dead
+            }
+        )
         expectGreaterThan(rest, .seconds(11))
         expectLessThan(rest, .milliseconds(14_100))
         expect(
-            world.wait { world.leader?.server?.raft.membership.latest.hasVote(ServerID(old.identity.nodeID)) == true })
+            world.wait {
+                world.leader?.server?.raft.membership.latest.hasVote(ServerID(old.identity.nodeID)) == true
+            }
+        )
     }
 
     @Test func leave_isCutOff_after15Seconds() throws {
         let json = #"{"leave_on_terminate":true,"performance":{"leave_drain_time":"1m"}}"#
         let world = try TestWorld(servers: 3, json: json)
         try world.inject(.restart("s2", graceful: true))
-        expectEqual(world.advance(upTo: .seconds(90)) { process("s2", in: world) == .dead }, .milliseconds(15_002))
+        expectEqual(
+            world.advance(upTo: .seconds(90)) { process("s2", in: world) == .dead },
+            .milliseconds(15_002)
+        )
     }
 
-    @Test(arguments: [false, true]) func downtime_countsFromTheExit(graceful: Bool) throws {
+    @Test(arguments: [false, true])
+    func downtime_countsFromTheExit(graceful: Bool) throws {
         let world = try TestWorld(servers: 1, clients: 1)
         let oldID = world["c1"].identity.nodeID
         try world.inject(.restart("c1", wipingData: true, graceful: graceful, down: .seconds(20)))
         expect(world.wait { process("c1", in: world) == .dead })
-        expectEqual(world.advance(upTo: .seconds(60)) { process("c1", in: world) == .running }, .seconds(20))
+        expectEqual(
+            world.advance(upTo: .seconds(60)) { process("c1", in: world) == .running },
+            .seconds(20)
+        )
         expectNotEqual(world["c1"].identity.nodeID, oldID)
     }
 
@@ -134,6 +158,7 @@ struct GracefulRestartTests {
         world.write("/v1/kv/a", "1")
         try world.inject(.restart(.all, graceful: true))
         expectEqual(process(name, in: world), .dead)
+
         world.advance(by: .seconds(5))
         expectEqual(world.text("GET", "/v1/kv/a?raw").text, "1")
     }
@@ -145,6 +170,7 @@ struct GracefulRestartTests {
         try world.inject(.restart("web-1", graceful: true, down: .seconds(5)))
         world.advance(by: .seconds(2))
         try expectEqual(world.json("GET", "/v1/catalog/service/web", at: "s1").elements.count, 1)
+
         world.advance(by: .seconds(20))
         try expectEqual(world.json("GET", "/v1/health/service/web?passing", at: "s1").elements.count, 2)
     }
@@ -156,7 +182,10 @@ struct GracefulRestartTests {
         try world.inject(.leave("c1"), for: .seconds(2))
         let leave = try require(world.advance(upTo: .seconds(10)) { process("c1", in: world) == .dead })
         expectGreaterThan(leave, .seconds(3))
-        expectEqual(world.advance(upTo: .seconds(10)) { process("c1", in: world) == .running }, .seconds(1))
+        expectEqual(
+            world.advance(upTo: .seconds(10)) { process("c1", in: world) == .running },
+            .seconds(1)
+        )
         expect(world.wait { status(of: "c1", in: world) == .alive })
     }
 
@@ -197,16 +226,22 @@ struct GracefulRestartTests {
     // MARK: Starting empty
 
     /// After a restored snapshot, the same write would end the query at once.
-    @Test(arguments: [1, 3]) func startsEmpty_letsAQueryWithTheOldIndexMissAWrite(servers: Int) throws {
+    @Test(arguments: [1, 3])
+    func startsEmpty_letsAQueryWithTheOldIndexMissAWrite(servers: Int) throws {
         let world = try TestWorld(servers: servers, clients: 1)
-        for number in 1...100 { expect(world.put("a", "\(number)", at: "c1")) }
+        for number in 1...100 {
+            expect(world.put("a", "\(number)", at: "c1"))
+        }
+
         let old = try require(world.send("GET", "/v1/kv/a", at: "c1")?.header("X-Consul-Index").flatMap { Int($0) })
         try world.produce(.startsEmpty)
         world.advance(by: .seconds(30))
         let query = world.submit("GET", "/v1/kv/a?raw&index=\(old)&wait=20s", at: "c1")
         expect(world.put("a", "new", at: "c1"))
+
         world.advance(by: .seconds(19))
         expect(world.isWaiting(query))
+
         let response = try require(world.answer(to: query, within: .seconds(3))?.response)
         expectEqual(response.text, "new")
         try expectLessThan(require(response.headers[.consulIndex].flatMap { Int($0) }), old)
@@ -214,10 +249,17 @@ struct GracefulRestartTests {
 
     // MARK: Reloading
 
-    @Test(arguments: ["c1", "s1"]) func reload_keepsServicesAndTheirSessions_inACluster(_ name: String) throws {
+    @Test(arguments: ["c1", "s1"])
+    func reload_keepsServicesAndTheirSessions_inACluster(_ name: String) throws {
         let world = try TestWorld(servers: 1, clients: 1)
         world.advance(by: .seconds(5))
-        try world.json("PUT", "/v1/agent/service/register", #"{"Name":"web","Check":{"TTL":"1h"}}"#, at: name)
+        try world.json(
+            "PUT",
+            "/v1/agent/service/register",
+            #"{"Name":"web","Check":{"TTL":"1h"}}"#,
+            at: name
+        )
+
         try world.json("PUT", "/v1/agent/check/pass/service:web", at: name)
         try world.json("PUT", "/v1/agent/maintenance?enable=true", at: name)
         world.advance(by: .seconds(5))

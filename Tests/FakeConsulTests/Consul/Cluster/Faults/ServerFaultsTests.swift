@@ -9,7 +9,9 @@ import Testing
 struct ServerFaultsTests {
     private let world: TestWorld
 
-    init() throws { world = try TestWorld(servers: 3, clients: 1) }
+    init() throws {
+        world = try TestWorld(servers: 3, clients: 1)
+    }
 
     private var leaderName: String { world.leader?.name ?? "" }
 
@@ -19,8 +21,10 @@ struct ServerFaultsTests {
         let follower = world.follower.name
         try world.inject(.lag(.followers, by: .time(.seconds(5))))
         expect(world.put("a", "1", at: leaderName))
+
         world.advance(by: .seconds(4))
         expectNil(world.value(of: "a", at: follower))
+
         world.advance(by: .seconds(2))
         expectEqual(world.value(of: "a", at: follower), "1")
     }
@@ -28,11 +32,15 @@ struct ServerFaultsTests {
     @Test func lagByEntries_staysBehind_untilItIsUndone() throws {
         let follower = world.follower.name
         let lag = try world.inject(.lag(.named(follower), by: .entries(3)))
-        for number in 1...5 { expect(world.put("k\(number)", "v", at: leaderName)) }
+        for number in 1...5 {
+            expect(world.put("k\(number)", "v", at: leaderName))
+        }
+
         world.advance(by: .seconds(2))
         let raft = try require(world[follower].server)
         expectEqual(raft.lastApplied, raft.raft.commitIndex - 3)
         expectNil(world.value(of: "k5", at: follower))
+
         world.undo(lag)
         expectEqual(world.value(of: "k5", at: follower), "v")
     }
@@ -41,6 +49,7 @@ struct ServerFaultsTests {
         let follower = world.follower
         try world.inject(.lag(.named(follower.name), by: .entries(1000)))
         expect(world.put("a", "1", at: leaderName))
+
         world.advance(by: .seconds(1))
         try world.inject(.transferLeadership(to: .named(follower.name)))
         expect(world.wait(.seconds(10)) { world.leader === follower })
@@ -53,12 +62,21 @@ struct ServerFaultsTests {
         func date(_ name: String) -> String? {
             world.answer(to: world.submit("GET", "/v1/agent/services", at: name))?.headers[.date]
         }
+
         expectNil(date("s1"))
         let skew = try world.inject(.skewClock("s1", offset: .seconds(3600), rate: 2))
-        expectEqual(date("s1"), Timestamp.httpDate(nanoseconds: (world.cluster.now + .seconds(3600)).nanoseconds))
+        expectEqual(
+            date("s1"),
+            Timestamp.httpDate(nanoseconds: (world.cluster.now + .seconds(3600)).nanoseconds)
+        )
+
         world.advance(by: .seconds(100))
-        expectEqual(date("s1"), Timestamp.httpDate(nanoseconds: (world.cluster.now + .seconds(3700)).nanoseconds))
+        expectEqual(
+            date("s1"),
+            Timestamp.httpDate(nanoseconds: (world.cluster.now + .seconds(3700)).nanoseconds)
+        )
         expectNil(date("s2"))
+
         world.undo(skew)
         expectNil(date("s1"))
     }
@@ -69,9 +87,12 @@ struct ServerFaultsTests {
         let id = try require(
             world.send("PUT", "/v1/session/create", body, at: leaderName)?.text.split(separator: "\"").last {
                 $0.utf8.count == 36
-            })
+            }
+        )
+
         world.advance(by: .seconds(39))
         expectEqual(world.send("GET", "/v1/session/info/\(id)", at: leaderName)?.text.contains(id), true)
+
         world.advance(by: .seconds(2))
         expectEqual(world.send("GET", "/v1/session/info/\(id)", at: leaderName)?.text.contains(id), false)
     }
@@ -91,7 +112,10 @@ struct ServerFaultsTests {
         try world.inject(.fillDisk(.leader))
         let answer = world.send("PUT", "/v1/kv/a", "1", at: old.name)
         expectEqual(answer?.status, 500)
-        expectEqual(answer?.text, "raft apply failed: write /consul/data/raft/raft.db: no space left on device")
+        expectEqual(
+            answer?.text,
+            "raft apply failed: write /consul/data/raft/raft.db: no space left on device"
+        )
         expect(world.wait { world.leader != nil && world.leader !== old })
         expect(world.put("a", "2", at: world.leader?.name ?? ""))
     }
@@ -107,25 +131,31 @@ struct ServerFaultsTests {
 
     /// Raft writes an entry on the leader first, and then on the followers.
     @Test func slowDisks_delayWritesAndConsistentReads_butNoHeartbeats() throws {
-        let leader = try require(world.leader), term = leader.server?.raft.term
+        let leader = try require(world.leader)
+        let term = leader.server?.raft.term
         let slow = try world.inject(.slowDisk(.servers, latency: .seconds(2)))
         func time(_ method: String, _ target: String) -> Duration {
             let start = world.cluster.now
             expectEqual(world.send(method, target, at: leaderName)?.status, 200)
             return world.cluster.now - start
         }
+
         let write = time("PUT", "/v1/kv/a")
         expectAtLeast(write, .seconds(4), "\(write)")
         expectLessThan(write, .seconds(5), "\(write)")
         expectLessThan(time("GET", "/v1/kv/a"), .milliseconds(10))
+
         let writes = (0..<20).map { world.submit("PUT", "/v1/kv/\($0)", at: leaderName) }
         expectGreaterThan(time("GET", "/v1/kv/a?consistent"), .seconds(1))
+
         world.advance(by: .seconds(8))
         // All that wait are written at once.
         expect(writes.allSatisfy { world.answer(to: $0) != nil })
+
         world.advance(by: .seconds(60))
         expect(world.leader === leader)
         expectEqual(leader.server?.raft.term, term)
+
         world.undo(slow)
         expectLessThan(time("PUT", "/v1/kv/a"), .milliseconds(100))
     }
@@ -139,6 +169,7 @@ struct ServerFaultsTests {
         expectEqual(second?.text, "raft apply failed: timed out enqueuing operation")
         expectNil(world.answer(to: first))
         expectEqual(leaderName, leader)
+
         world.undo(slow)
         expect(world.wait { world.answer(to: first) != nil })
         expectEqual(world.value(of: "first", at: leader), "1")
@@ -146,7 +177,8 @@ struct ServerFaultsTests {
     }
 
     /// A vote takes several writes, and so does the candidate's own.
-    @Test(arguments: 1...5 as ClosedRange<UInt64>) func slowDisks_makeElectionsLonger(_ seed: UInt64) throws {
+    @Test(arguments: 1...5 as ClosedRange<UInt64>)
+    func slowDisks_makeElectionsLonger(_ seed: UInt64) throws {
         let world = try TestWorld(servers: 3, clients: 1, seed: seed)
         let old = world.leader
         try world.inject(.slowDisk(.servers, latency: .milliseconds(250)))
@@ -161,9 +193,11 @@ struct ServerFaultsTests {
         let gray = try world.inject(.gray(.servers, .error("boom")))
         expectEqual(world.send("GET", "/v1/status/leader", at: "s1").map { $0.status }, 500)
         expectEqual(world.send("GET", "/v1/status/leader", at: "s1")?.text, "boom")
+
         let through = world.send("GET", "/v1/kv/a", at: "c1")
         expectEqual(through?.status, 500)
         expectEqual(through?.text, "rpc error making call: boom")
+
         world.undo(gray)
         expectEqual(world.send("GET", "/v1/kv/a", at: "c1")?.status, 404)
     }
@@ -173,6 +207,7 @@ struct ServerFaultsTests {
         let start = world.cluster.now
         expectEqual(world.send("GET", "/v1/status/leader", at: "s1")?.status, 200)
         expectAtLeast(world.cluster.now - start, .seconds(3))
+
         world.undo(stall)
         try world.inject(.gray("s1", .stall(nil)))
         expectNil(world.send("GET", "/v1/status/leader", at: "s1"))
@@ -187,8 +222,8 @@ struct ServerFaultsTests {
     }
 
     /// Its vote requests would need new connections, so they cannot keep the others from electing.
-    @Test(arguments: 1...10 as ClosedRange<UInt64>) func leader_isReplaced_whenItReceivesNothing(_ seed: UInt64) throws
-    {
+    @Test(arguments: 1...10 as ClosedRange<UInt64>)
+    func leader_isReplaced_whenItReceivesNothing(_ seed: UInt64) throws {
         let world = try TestWorld(servers: 3, clients: 1, seed: seed)
         let old = world.leader
         try world.inject(.oneWay(from: [.followers], to: [.leader]))

@@ -17,7 +17,9 @@ struct ClusterGossipTests {
         harness.leader?.server?.store.catalog.check(HealthCheck.serfHealthID, onNode: node)?.value.status
     }
 
-    private func follower(of harness: TestWorld) -> Agent { harness.cluster.serverAgents.first { !$0.isLeader }! }
+    private func follower(of harness: TestWorld) -> Agent {
+        harness.cluster.serverAgents.first { !$0.isLeader }!
+    }
 
     private func status(_ subject: Agent, by observer: Agent, in harness: TestWorld) -> Member.Status {
         harness.cluster.memberStatus(of: subject, seenBy: observer)
@@ -29,10 +31,17 @@ struct ClusterGossipTests {
 
     @Test func allMembers_knowEachOther_andAreInTheCatalog() throws {
         let harness = try settled()
-        for agent in harness.cluster.agents { expectEqual(harness.cluster.members(seenBy: agent).count, 5) }
-        for name in ["s1", "s2", "s3", "c1", "c2"] { expectEqual(serfHealth(name, in: harness), .passing) }
+        for agent in harness.cluster.agents {
+            expectEqual(harness.cluster.members(seenBy: agent).count, 5)
+        }
+
+        for name in ["s1", "s2", "s3", "c1", "c2"] {
+            expectEqual(serfHealth(name, in: harness), .passing)
+        }
+
         expectEqual(harness.cluster.wanMembers(seenBy: harness["s2"])?.count, 3)
         expectNil(harness.cluster.wanMembers(seenBy: harness["c1"]))
+
         let answer = try require(harness.send("GET", "/v1/agent/members?wan=1", at: "c1"))
         expectEqual(answer.text, "null")
     }
@@ -41,13 +50,23 @@ struct ClusterGossipTests {
         let harness = try settled()
         let client = harness["c1"]
         harness.cluster.crash(client)
-        let failed = try require(harness.advance(upTo: .seconds(20)) { serfHealth("c1", in: harness) == .critical })
+        let failed = try require(
+            harness.advance(upTo: .seconds(20)) {
+                serfHealth("c1", in: harness) == .critical
+            }
+        )
         expectGreaterThan(failed, .seconds(4))
         expectLessThan(failed, .seconds(9))
+
         harness.advance(by: .seconds(1))
         expectEqual(status(client, by: harness["c2"], in: harness), .failed)
+
         harness.cluster.restart(client)
-        let back = try require(harness.advance(upTo: .seconds(5)) { serfHealth("c1", in: harness) == .passing })
+        let back = try require(
+            harness.advance(upTo: .seconds(5)) {
+                serfHealth("c1", in: harness) == .passing
+            }
+        )
         expectLessThan(back, .seconds(1))
     }
 
@@ -56,26 +75,42 @@ struct ClusterGossipTests {
         let dead = follower(of: harness)
         let name = dead.identity.nodeName
         harness.cluster.crash(dead)
-        let removed = try require(harness.advance(upTo: .seconds(30)) { group(harness).servers.count == 2 })
+        let removed = try require(
+            harness.advance(upTo: .seconds(30)) {
+                group(harness).servers.count == 2
+            }
+        )
         expectGreaterThan(removed, .seconds(5))
         expectLessThan(removed, .seconds(19))
+
         _ = harness.advance(upTo: .seconds(1)) { serfHealth(name, in: harness) == nil }
         expectNil(serfHealth(name, in: harness))
+
         harness.advance(by: .seconds(1))
         expectEqual(status(dead, by: harness.leader!, in: harness), .left)
+
         let other = follower2(harness, not: dead)
         let health = try require(harness.send("GET", "/v1/operator/autopilot/health", at: other.name))
         expect(health.text, contains: #""FailureTolerance":0"#)
+
         harness.cluster.restart(dead)
         let id = ServerID(dead.identity.nodeID)
         let joined = try require(harness.advance(upTo: .seconds(5)) { group(harness).contains(id) })
         expectLessThan(joined, .seconds(1))
         expect(!group(harness).hasVote(id))
+
         let voter = try require(harness.advance(upTo: .seconds(40)) { group(harness).hasVote(id) })
         expectGreaterThan(voter, .seconds(9))
         expectLessThan(voter, .seconds(24))
+
         harness.advance(by: .seconds(3))
-        let healthy = try require(harness.send("GET", "/v1/operator/autopilot/health", at: harness.leader!.name))
+        let healthy = try require(
+            harness.send(
+                "GET",
+                "/v1/operator/autopilot/health",
+                at: harness.leader!.name
+            )
+        )
         expectEqual(healthy.status, 200)
         expect(healthy.text, hasPrefix: #"{"Healthy":true,"FailureTolerance":1,"Servers":[{"ID":"#)
     }
@@ -87,7 +122,10 @@ struct ClusterGossipTests {
     @Test func secondDeadServer_isNotRemoved_withoutAQuorum() throws {
         let harness = try settled()
         let leader = harness.leader!
-        for server in harness.cluster.serverAgents where server !== leader { harness.cluster.crash(server) }
+        for server in harness.cluster.serverAgents where server !== leader {
+            harness.cluster.crash(server)
+        }
+
         harness.advance(by: .seconds(60))
         expectEqual(leader.server?.raft.membership.latest.servers.count, 3)
         expect(!leader.isLeader)
@@ -99,9 +137,17 @@ struct ClusterGossipTests {
         harness.cluster.crash(old)
         let elected = try require(harness.advance(upTo: .seconds(20)) { harness.leader != nil })
         expectLessThan(elected, .seconds(8))
-        let health = try require(harness.send("GET", "/v1/operator/autopilot/health", at: harness.leader!.name))
+
+        let health = try require(
+            harness.send(
+                "GET",
+                "/v1/operator/autopilot/health",
+                at: harness.leader!.name
+            )
+        )
         expectEqual(health.status, 429)
         expect(health.text, hasPrefix: #"{"Healthy":false,"FailureTolerance":0,"Servers":"#)
+
         _ = try require(harness.advance(upTo: .seconds(40)) { group(harness).servers.count == 2 })
         harness.advance(by: .seconds(5))
         expectNil(serfHealth(old.identity.nodeName, in: harness))
@@ -112,15 +158,22 @@ struct ClusterGossipTests {
         let client = harness["c2"]
         let start = harness.now
         let id = harness.submit("PUT", "/v1/agent/leave", at: client.name)
-        let gone = try require(harness.advance(upTo: .seconds(3)) { serfHealth("c2", in: harness) == nil })
+        let gone = try require(
+            harness.advance(upTo: .seconds(3)) {
+                serfHealth("c2", in: harness) == nil
+            }
+        )
         expectGreaterThan(gone, .milliseconds(200))
         expectLessThan(gone, .milliseconds(800))
+
         let (response, at) = try require(harness.answer(to: id, within: .seconds(60)))
         expectEqual(response.status, .ok)
         expectGreaterThan(at - start, .milliseconds(3_300))
         expectLessThan(at - start, .milliseconds(3_800))
+
         harness.advance(by: .seconds(1))
         expectEqual(harness.cluster.links[client.machine], .dead)
+
         harness.advance(by: .seconds(60))
         expectEqual(status(client, by: harness["c1"], in: harness), .left)
     }
@@ -131,16 +184,26 @@ struct ClusterGossipTests {
         let start = harness.now
         let id = harness.submit("PUT", "/v1/agent/leave", at: old.name)
         let elected = try require(
-            harness.advance(upTo: .seconds(5)) { harness.leader != nil && harness.leader !== old })
+            harness.advance(upTo: .seconds(5)) { harness.leader != nil && harness.leader !== old }
+        )
         expectLessThan(elected, .seconds(1))
+
         let answer = try require(harness.answer(to: id, within: .seconds(60)))
         expectEqual(answer.response.status.code, 200)
+
         let took = harness.now - start
         expectGreaterThan(took, .milliseconds(12_600))
         expectLessThan(took, .milliseconds(14_100))
         expectEqual(group(harness).servers.count, 2)
+
         harness.advance(by: .seconds(3))
-        let health = try require(harness.send("GET", "/v1/operator/autopilot/health", at: harness.leader!.name))
+        let health = try require(
+            harness.send(
+                "GET",
+                "/v1/operator/autopilot/health",
+                at: harness.leader!.name
+            )
+        )
         expectEqual(health.status, 200)
     }
 
@@ -149,14 +212,17 @@ struct ClusterGossipTests {
         let unknown = try require(harness.send("PUT", "/v1/agent/force-leave/nosuch", at: "c2"))
         expectEqual(unknown.status, 500)
         expectEqual(unknown.text, "agent: No node found with name 'nosuch'")
+
         let alive = try require(harness.send("PUT", "/v1/agent/force-leave/c1", at: "c2"))
         expectEqual(alive.status, 200)
         expectEqual(status(harness["c1"], by: harness["c2"], in: harness), .alive)
+
         harness.cluster.crash(harness["c1"])
         harness.advance(by: .seconds(12))
         _ = harness.send("PUT", "/v1/agent/force-leave/c1", at: "c2")
         expectEqual(status(harness["c1"], by: harness["s1"], in: harness), .left)
         expectNil(serfHealth("c1", in: harness))
+
         _ = harness.send("PUT", "/v1/agent/force-leave/c1?prune", at: "c2")
         expectEqual(status(harness["c1"], by: harness["s1"], in: harness), .none)
     }
@@ -175,10 +241,14 @@ struct ClusterGossipTests {
         let id = ServerID(lone.identity.nodeID)
         let back = try require(harness.advance(upTo: .seconds(60)) { group(harness).contains(id) })
         expectLessThan(back, .seconds(37))
+
         _ = try require(harness.advance(upTo: .seconds(60)) { group(harness).hasVote(id) })
         harness.advance(by: .seconds(30))
         expectEqual(serfHealth(lone.identity.nodeName, in: harness), .passing)
-        for agent in harness.cluster.agents { expectEqual(status(lone, by: agent, in: harness), .alive) }
+
+        for agent in harness.cluster.agents {
+            expectEqual(status(lone, by: agent, in: harness), .alive)
+        }
     }
 
     @Test func nodeThatGossipDoesNotKnow_isRemoved_ifItHasASerfCheck() throws {
@@ -186,8 +256,10 @@ struct ClusterGossipTests {
         let leader = harness.leader!
         let body = #"{"Node":"ghost","Address":"10.0.0.9","Check":{"CheckID":"serfHealth","Status":"passing"}}"#
         expectEqual(harness.send("PUT", "/v1/catalog/register", body, at: leader.name)?.status, 200)
+
         let outside = #"{"Node":"outside","Address":"10.0.0.8"}"#
         expectEqual(harness.send("PUT", "/v1/catalog/register", outside, at: leader.name)?.status, 200)
+
         harness.advance(by: .seconds(61))
         expectNil(leader.server?.store.catalog.node(named: "ghost"))
         expect(leader.server?.store.catalog.node(named: "outside") != nil)
@@ -200,8 +272,12 @@ struct ClusterGossipTests {
         harness.cluster.topologyChanged()
         let fired = try require(harness.send("PUT", "/v1/event/fire/deploy", at: "c1"))
         expectEqual(fired.status, 200)
+
         harness.advance(by: .seconds(1))
-        for name in ["s1", "s2", "s3", "c1"] { expectEqual(harness[name].events.count, 1) }
+        for name in ["s1", "s2", "s3", "c1"] {
+            expectEqual(harness[name].events.count, 1)
+        }
+
         expectEqual(lone.events.count, 0)
     }
 
@@ -221,6 +297,7 @@ struct ClusterGossipTests {
         expect(server.text, contains: #""leader_addr":"\#(harness.leader!.identity.serverAddress)""#)
         expect(server.text, contains: #""members":"5""#)
         expect(server.text, contains: #""members":"3""#)
+
         let client = try require(harness.send("GET", "/v1/agent/self", at: "c1"))
         expect(client.text, contains: #""known_servers":"3""#)
     }
@@ -230,18 +307,24 @@ struct ClusterGossipTests {
 struct ClusterFederationTests {
     @Test func serversOfAllDatacenters_knowEachOther_andNoticeALossLate() throws {
         let cluster = try TestWorld(datacenters: "dc1=1+1,dc2=1,dc3=1").cluster
-        let (first, client, second) = (cluster.agents[0], cluster.agents[1], cluster.agents[2])
+        let first = cluster.agents[0]
+        let client = cluster.agents[1]
+        let second = cluster.agents[2]
         expectEqual(cluster.wanMembers(seenBy: first)?.map(\.name), ["s1.dc1", "s1.dc2", "s1.dc3"])
         expectEqual(cluster.members(seenBy: first).map(\.name), ["s1", "c1"])
         expectNil(cluster.wanMembers(seenBy: client))
+
         cluster.crash(second)
         cluster.advance(to: cluster.now + .seconds(30))
         expectEqual(cluster.memberStatus(of: second, seenBy: first), .alive)
+
         cluster.advance(to: cluster.now + .seconds(26))
         expectEqual(cluster.memberStatus(of: second, seenBy: first), .failed)
+
         cluster.restart(second)
         cluster.advance(to: cluster.now + .seconds(1))
         expectEqual(cluster.memberStatus(of: second, seenBy: first), .alive)
+
         cluster.leave(second)
         cluster.advance(to: cluster.now + .seconds(2))
         expectEqual(cluster.wanMembers(seenBy: first)?.map(\.status), [.alive, .left, .alive])
@@ -250,11 +333,18 @@ struct ClusterFederationTests {
     @Test func failedMember_isRemoved_afterItsAdvertisedReconnectTimeout() throws {
         let harness = TestWorld(
             try .deployed([
-                ("n0", #""server":true,"bootstrap_expect":1"#), ("n1", #""advertise_reconnect_timeout":"30s""#),
+                ("n0", #""server":true,"bootstrap_expect":1"#),
+                ("n1", #""advertise_reconnect_timeout":"30s""#),
                 ("n2", #""server":false"#),
-            ]))
+            ])
+        )
+
         harness.advance(by: .seconds(20))
-        expectEqual(harness.send("GET", "/v1/agent/members", at: "n0")?.text.contains(#""rc_tm":"30s""#), true)
+        expectEqual(
+            harness.send("GET", "/v1/agent/members", at: "n0")?.text.contains(#""rc_tm":"30s""#),
+            true
+        )
+
         harness.cluster.crash(harness["n1"])
         harness.cluster.crash(harness["n2"])
         harness.advance(by: .seconds(120))

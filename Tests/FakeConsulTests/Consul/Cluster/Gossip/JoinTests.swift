@@ -10,16 +10,22 @@ struct JoinTests {
     private static let multi = "1 error occurred:\n\t* "
 
     @Test(arguments: [
-        ("127.0.0.1", ""), ("localhost", ""), ("n1", ""), ("127.0.0.1:SERF", ""),
+        ("127.0.0.1", ""),
+        ("localhost", ""),
+        ("n1", ""),
+        ("127.0.0.1:SERF", ""),
         ("127.0.0.9", "Failed to join 127.0.0.9:SERF: dial tcp 127.0.0.9:SERF: connect: connection refused"),
         ("n1:1", "Failed to join 127.0.0.1:1: dial tcp 127.0.0.1:1: connect: connection refused"),
         ("999.1.1.1", "Failed to resolve 999.1.1.1: lookup 999.1.1.1: no such host"),
         ("db.example:8301", "Failed to resolve db.example:8301: lookup db.example: no such host"),
-    ]) func join_takesNamesAndAddresses(_ address: String, _ failure: String) throws {
+    ])
+    func join_takesNamesAndAddresses(_ address: String, _ failure: String) throws {
         let world = try TestWorld(flags: ["-dev"], json: #"{"node_name":"n1"}"#)
         let port = String(world.world.cluster.agents[0].identity.serfLANPort)
-        let (address, failure) = (address.replacing("SERF", with: port), failure.replacing("SERF", with: port))
+        let address = address.replacing("SERF", with: port)
+        let failure = failure.replacing("SERF", with: port)
         let answer = world.text("PUT", "/v1/agent/join/\(address)")
+
         if failure.isEmpty {
             expectEqual(answer.status, 200)
             expect(answer.text.isEmpty)
@@ -30,7 +36,9 @@ struct JoinTests {
     }
 
     private static func lines(_ cluster: Cluster) -> [String] {
-        cluster.agents[0].log.entries(from: 0).map(\.text).filter { $0.contains("oin") && !$0.contains("serf: ") }
+        cluster.agents[0].log.entries(from: 0).map(\.text).filter {
+            $0.contains("oin") && !$0.contains("serf: ")
+        }
     }
 
     @Test func retryJoin_logsEachAttempt_andGivesUp() throws {
@@ -39,6 +47,7 @@ struct JoinTests {
         let lines = Self.lines(world.world.cluster)
         expectEqual(lines.first?.hasSuffix("[INFO]  agent: Joining cluster...: cluster=LAN"), true)
         expectEqual(lines.count { $0.contains("[WARN]  agent: Join cluster failed, will retry") }, 2)
+
         let end = #"[ERROR] agent: Retry join failed: error="agent: max join LAN retry exhausted, exiting""#
         expectEqual(lines.last?.contains(end), true, "\(lines)")
     }
@@ -53,9 +62,15 @@ struct JoinTests {
 
     /// An agent outside of the allowed networks still finds the others, but they ignore it.
     @Test func allowedNetworks_keepMembersOut() throws {
-        let world = try TestWorld(servers: 3, clients: 1, json: #"{"serf_lan_allowed_cidrs":["127.0.0.0/30"]}"#)
+        let world = try TestWorld(
+            servers: 3,
+            clients: 1,
+            json: #"{"serf_lan_allowed_cidrs":["127.0.0.0/30"]}"#
+        )
+
         world.advance(by: .seconds(60))
-        let (cluster, words) = (world.cluster, "memberlist: Rejected node c1 (127.0.0.4): 127.0.0.4 is not allowed")
+        let cluster = world.cluster
+        let words = "memberlist: Rejected node c1 (127.0.0.4): 127.0.0.4 is not allowed"
         expectEqual(cluster.agents.map { cluster.members(seenBy: $0).count }, [3, 3, 3, 4])
         expect(cluster.agents[0].log.entries(from: 0).contains { $0.text.contains(words) })
     }

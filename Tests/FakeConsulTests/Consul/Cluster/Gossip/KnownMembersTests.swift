@@ -17,16 +17,28 @@ struct KnownMembersTests {
             let server = #"{"server":true,"bootstrap_expect":1,"data_dir":"/d","bind_addr":"127.0.0.1""#
             var plan = try AgentPlan.forTests(flags: [], json: server + json + "}")
             plan.registrations[.serf]["local.snapshot"] = Array(file.utf8)
-            world = EmbeddedWorld(WorldPlan(agents: [plan], seed: 1, meetsProcesses: true), now: TestWorld.startTime)
+            world = EmbeddedWorld(
+                WorldPlan(agents: [plan], seed: 1, meetsProcesses: true),
+                now: TestWorld.startTime
+            )
+
             world.onEffect = { [unowned self] effect in
                 switch effect {
                 case .meet(let number, _, let address, _):
                     contacts.append(address)
-                    world.world.report(.reported(number, "dial tcp \(address): connect: connection refused"))
-                case .stop(_, let status): exitStatus = status
-                default: break
+                    world.world.report(
+                        .reported(
+                            number,
+                            "dial tcp \(address): connect: connection refused"
+                        )
+                    )
+                case .stop(_, let status):
+                    exitStatus = status
+                default:
+                    break
                 }
             }
+
             world.advance(by: .seconds(1))
         }
     }
@@ -37,7 +49,8 @@ struct KnownMembersTests {
         ("alive: a 10.0.0.1:8301\nleave\n", "", []),
         ("alive: a 10.0.0.1:8301\nleave\n", #","rejoin_after_leave":true"#, ["10.0.0.1:8301"]),
         ("alive: a 10.0.0.1:8301\nleave\nalive: c 10.0.0.2:8301\n", "", ["10.0.0.2:8301"]),
-    ]) func newProcess_looksForTheMembersItKnew(file: String, setting: String, contacts: [String]) throws {
+    ])
+    func newProcess_looksForTheMembersItKnew(file: String, setting: String, contacts: [String]) throws {
         expectEqual(try LoneProcess(setting, file: file).contacts, contacts)
     }
 
@@ -47,6 +60,7 @@ struct KnownMembersTests {
         process.world.advance(by: .seconds(60))
         expectEqual(process.contacts, ["far:28302", "far:28302"])
         expectNil(process.exitStatus)
+
         process.world.advance(by: .seconds(40))
         expectEqual(process.contacts.count, 3)
         expectEqual(process.exitStatus, 1)

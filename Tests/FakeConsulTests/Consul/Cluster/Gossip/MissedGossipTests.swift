@@ -18,16 +18,23 @@ struct MissedGossipTests {
     // MARK: Events
 
     /// A real agent listed the event 0.2 s after it had resumed.
-    @Test(arguments: [1, 16, 120]) func frozenAgent_getsEvents_whenItResumes(_ seconds: Int) throws {
+    @Test(arguments: [1, 16, 120])
+    func frozenAgent_getsEvents_whenItResumes(_ seconds: Int) throws {
         let world = try TestWorld(servers: 3, clients: 2)
         let pause = try world.inject(.pause("c1"))
         world.advance(by: .seconds(seconds))
-        for name in ["first", "second"] { try world.json("PUT", "/v1/event/fire/\(name)", at: "s1") }
+
+        for name in ["first", "second"] {
+            try world.json("PUT", "/v1/event/fire/\(name)", at: "s1")
+        }
+
         world.advance(by: .seconds(4))
         expectEqual(Self.eventNames(at: "c1", in: world), [])
+
         world.undo(pause)
         world.advance(by: .milliseconds(200))
         expectEqual(Self.eventNames(at: "c1", in: world), ["first", "second"])
+
         world.advance(by: .seconds(120))
         expectEqual(Self.eventNames(at: "c1", in: world), ["first", "second"])
     }
@@ -38,8 +45,10 @@ struct MissedGossipTests {
         try world.json("PUT", "/v1/event/fire/deploy", at: "s1")
         world.advance(by: .seconds(90))
         expectEqual(Self.eventNames(at: "c1", in: world), [])
+
         world.undo(partition)
         expect(world.wait { world.cluster.memberStatus(of: world["s1"], seenBy: world["c1"]) == .alive })
+
         world.advance(by: .seconds(30))
         expectEqual(Self.eventNames(at: "c1", in: world), ["deploy"])
     }
@@ -56,7 +65,8 @@ struct MissedGossipTests {
     // MARK: New tags
 
     /// A real leader listed the new ID at once, and gave it a vote after 15 to 18 s.
-    @Test(arguments: 1...4 as ClosedRange<UInt64>) func serverWithANewID_isReplacedAtOnce(_ seed: UInt64) throws {
+    @Test(arguments: 1...4 as ClosedRange<UInt64>)
+    func serverWithANewID_isReplacedAtOnce(_ seed: UInt64) throws {
         let world = try TestWorld(servers: 3, json: #"{"performance":{"raft_multiplier":5}}"#, seed: seed)
         let leader = try require(world.leader)
         let raft = try require(leader.server)
@@ -68,7 +78,12 @@ struct MissedGossipTests {
         expect(!raft.raft.membership.latest.contains(old))
         expectEqual(raft.raft.membership.latest.server(new)?.suffrage, .nonvoter)
         expectEqual(Self.logCount(of: "removed server with duplicate address", at: leader), 1)
-        let wait = try require(world.advance(upTo: .seconds(60)) { raft.raft.membership.latest.hasVote(new) })
+
+        let wait = try require(
+            world.advance(upTo: .seconds(60)) {
+                raft.raft.membership.latest.hasVote(new)
+            }
+        )
         expectGreaterThan(wait, .seconds(9), "\(wait)")
         expectLessThan(wait, .seconds(22), "\(wait)")
         expect(leader.isLeader)
@@ -80,6 +95,7 @@ struct MissedGossipTests {
         try world.inject(.restart("c1"))
         world.advance(by: .seconds(2))
         expectEqual(Self.logCount(of: "EventMemberUpdate", at: world["s1"]), 0)
+
         try world.inject(.restart("c1", wipingData: true))
         world.advance(by: .seconds(2))
         expectEqual(Self.logCount(of: "serf: EventMemberUpdate: c1", at: world["s1"]), 1)
@@ -87,7 +103,8 @@ struct MissedGossipTests {
 
     // MARK: Joins
 
-    @Test(arguments: [0, 1, 3]) func firstJoin_isCompleted_whenOneSideFreezesMeanwhile(_ frozen: Int) {
+    @Test(arguments: [0, 1, 3])
+    func firstJoin_isCompleted_whenOneSideFreezesMeanwhile(_ frozen: Int) {
         let lab = ClusterLab(clients: 1, seed: 1)
         lab.freeze(frozen)
         lab.run(for: .seconds(3))
@@ -105,8 +122,11 @@ struct MissedGossipTests {
         expect(lab.allSeeAllAlive)
     }
 
-    @Test(arguments: [(3, 200, 3), (20, 500, 10)]) func joinRequest_waitsTenSeconds_forAFrozenAgent(
-        _ freeze: Int, _ status: Int, _ seconds: Int
+    @Test(arguments: [(3, 200, 3), (20, 500, 10)])
+    func joinRequest_waitsTenSeconds_forAFrozenAgent(
+        _ freeze: Int,
+        _ status: Int,
+        _ seconds: Int
     ) throws {
         let world = try TestWorld(servers: 1, clients: 1)
         try world.inject(.pause("s1"), for: .seconds(freeze))

@@ -29,7 +29,9 @@ struct ReturningAgentTests {
             try world.inject(.crash("c1"))
             world.advance(by: pause)
             try world.inject(.restart("c1", wipingData: wipingData, atNewAddress: atNewAddress))
-            if wipingData { register("new") }
+            if wipingData {
+                register("new")
+            }
         }
 
         /// The tag of the healthy instance; empty if there is none.
@@ -42,9 +44,12 @@ struct ReturningAgentTests {
         func wait(for wanted: String, within limit: Duration = .seconds(100)) -> Duration? {
             let start = world.now
             while healthy != wanted {
-                if world.now - start > limit { return nil }
+                if world.now - start > limit {
+                    return nil
+                }
                 world.advance(by: .milliseconds(100))
             }
+
             return world.now - start
         }
     }
@@ -60,12 +65,13 @@ struct ReturningAgentTests {
         expectAtLeast(times.count { $0.map { $0 <= .milliseconds(500) } ?? false }, 5, "\(times)")
     }
 
-    @Test(arguments: Effort.seeds(2)) func deadInstance_staysHealthy_whenItsMachineIsReplacedAtOnce(seed: UInt64) throws
-    {
+    @Test(arguments: Effort.seeds(2))
+    func deadInstance_staysHealthy_whenItsMachineIsReplacedAtOnce(seed: UInt64) throws {
         let lab = try Lab(seed: seed)
         try lab.restart(after: .seconds(2), wipingData: true)
         expectEqual(lab.wait(for: "new", within: .seconds(120)), nil)
         expectEqual(lab.healthy, "old")
+
         // The cure: the agent leaves the cluster before the next one starts.
         let leave = try lab.world.inject(.leave("c1"))
         lab.world.advance(by: .seconds(10))
@@ -74,17 +80,18 @@ struct ReturningAgentTests {
         try expectLessThan(require(lab.wait(for: "new")), .seconds(14))
     }
 
-    @Test(arguments: Effort.seeds(2)) func newInstance_isHealthySoon_whenItsMachineIsReplacedAfterItsFailure(
-        seed: UInt64
-    ) throws {
+    @Test(arguments: Effort.seeds(2))
+    func newInstance_isHealthySoon_whenItsMachineIsReplacedAfterItsFailure(seed: UInt64) throws {
         let lab = try Lab(seed: seed)
         try lab.restart(after: .seconds(10), wipingData: true)
         try expectLessThan(require(lab.wait(for: "new")), .seconds(4))
     }
 
-    @Test(arguments: [false, true]) func instanceAtANewAddress_staysUnhealthy_whenItIsEarly(wipesData: Bool) throws {
+    @Test(arguments: [false, true])
+    func instanceAtANewAddress_staysUnhealthy_whenItIsEarly(wipesData: Bool) throws {
         let lab = try Lab(seed: 1)
         try lab.restart(after: .milliseconds(900), wipingData: wipesData, atNewAddress: true)
+
         // The dead one is listed for up to 32 s.
         lab.world.advance(by: .seconds(32))
         for _ in 0..<12 {
@@ -94,7 +101,8 @@ struct ReturningAgentTests {
     }
 
     /// Measured: 45 to 56 s.
-    @Test(arguments: Effort.seeds(3)) func instanceAtANewAddress_isHealthyAfterAMinute(seed: UInt64) throws {
+    @Test(arguments: Effort.seeds(3))
+    func instanceAtANewAddress_isHealthyAfterAMinute(seed: UInt64) throws {
         let lab = try Lab(seed: seed)
         try lab.restart(after: .seconds(15), wipingData: seed % 2 == 0, atNewAddress: true)
         let time = try require(lab.wait(for: seed % 2 == 0 ? "new" : "old"))

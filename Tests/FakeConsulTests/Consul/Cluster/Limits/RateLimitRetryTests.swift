@@ -21,16 +21,28 @@ struct RateLimitRetryTests {
         let direct = try (0..<21).map { _ in try require(world.send("PUT", "/v1/kv/a", at: leader.name)) }
         expectEqual(direct.last?.status, 503)
         expectEqual(direct.last?.after, .zero)
-        let forwarded = try (0..<40).map { _ in try require(world.send("PUT", "/v1/kv/a", at: follower.name)) }
-        expect(forwarded.allSatisfy { $0.status == 200 && $0.seconds < 3.1 }, "\(forwarded.map(\.seconds))")
+
+        let forwarded = try (0..<40).map { _ in
+            try require(world.send("PUT", "/v1/kv/a", at: follower.name))
+        }
+        expect(
+            forwarded.allSatisfy { $0.status == 200 && $0.seconds < 3.1 },
+            "\(forwarded.map(\.seconds))"
+        )
         expectGreaterThan(forwarded.map(\.seconds).reduce(0, +), 19)
     }
 
     @Test func readsAndDNS_waitAtAClientAgent() throws {
         let world = try cluster(servers: 1, #""read_rate":2"#)
         let start = world.now
-        for _ in 0..<40 { expectEqual(world.send("GET", "/v1/kv/a", at: "c1")?.status, 404) }
-        for _ in 0..<20 { expectEqual(world.askDNS("consul.service.consul", at: "c1")?.code, .noError) }
+        for _ in 0..<40 {
+            expectEqual(world.send("GET", "/v1/kv/a", at: "c1")?.status, 404)
+        }
+
+        for _ in 0..<20 {
+            expectEqual(world.askDNS("consul.service.consul", at: "c1")?.code, .noError)
+        }
+
         expectGreaterThan(world.now - start, .seconds(19))
     }
 
@@ -45,8 +57,16 @@ struct RateLimitRetryTests {
     @Test func flood_slowsWritersAndRenewals_butHardlyFailsThem() throws {
         let world = try cluster(#""write_rate":10"#)
         let sessions = try (0..<10).map { _ in
-            try require(world.json("PUT", "/v1/session/create", #"{"TTL":"10s"}"#, at: "c1").at("/ID")?.text)
+            try require(
+                world.json(
+                    "PUT",
+                    "/v1/session/create",
+                    #"{"TTL":"10s"}"#,
+                    at: "c1"
+                ).at("/ID")?.text
+            )
         }
+
         let end = world.now + .seconds(40)
         var statuses: [Int] = []
         func repeatPut(_ target: String, every interval: Duration) {
@@ -57,11 +77,22 @@ struct RateLimitRetryTests {
                 world.embedded.after(max(.zero, next - world.now)) { repeatPut(target, every: interval) }
             }
         }
-        for number in 0..<6 { repeatPut("/v1/kv/k\(number)", every: .milliseconds(100)) }
-        for session in sessions { repeatPut("/v1/session/renew/" + session, every: .seconds(5)) }
+
+        for number in 0..<6 {
+            repeatPut("/v1/kv/k\(number)", every: .milliseconds(100))
+        }
+
+        for session in sessions {
+            repeatPut("/v1/session/renew/" + session, every: .seconds(5))
+        }
+
         world.advance(by: .seconds(40))
         expect(statuses.count, isIn: 400...520, "\(statuses.count)")
-        expectLessThan(statuses.count { $0 != 200 } * 100, statuses.count * 5, "\(statuses.filter { $0 != 200 })")
+        expectLessThan(
+            statuses.count { $0 != 200 } * 100,
+            statuses.count * 5,
+            "\(statuses.filter { $0 != 200 })"
+        )
         try expectAtLeast(require(world.leader?.server).store.sessions.all.count, 8)
     }
 
@@ -69,11 +100,19 @@ struct RateLimitRetryTests {
         let world = try cluster(#""write_rate":2"#)
         let leader = try require(world.leader)
         for number in 0..<40 {
-            try world.json("PUT", "/v1/agent/service/register", #"{"ID":"w\#(number)","Name":"web"}"#, at: "c1")
+            try world.json(
+                "PUT",
+                "/v1/agent/service/register",
+                #"{"ID":"w\#(number)","Name":"web"}"#,
+                at: "c1"
+            )
         }
+
         world.advance(by: .seconds(3))
         expectEqual(
-            world.send("GET", "/v1/catalog/service/web", at: leader.name)?.text.split(separator: "ServiceID").count, 41)
+            world.send("GET", "/v1/catalog/service/web", at: leader.name)?.text.split(separator: "ServiceID").count,
+            41
+        )
     }
 
     @Test func server_limitsItsOwnClients_withRPCRate() throws {
@@ -87,16 +126,21 @@ struct RateLimitRetryTests {
         let world = try cluster(#""write_rate":1"#)
         let leader = try require(world.leader)
         let follower = world.follower
-        for _ in 0..<11 { _ = world.put("flood", "x", at: leader.name) }
+        for _ in 0..<11 {
+            _ = world.put("flood", "x", at: leader.name)
+        }
+
         let id = world.submit("PUT", "/v1/kv/a", "late", at: follower.name)
         world.advance(by: .milliseconds(5))
         expectEqual(world.cluster.requests.pausedClients, 1)
+
         try world.inject(.pause(.named(follower.name)), for: .seconds(3))
         world.change { world in
             var configuration = leader.configuration
             configuration.limits.requests.mode = "disabled"
             world.reload(leader.number, with: configuration)
         }
+
         world.advance(by: .seconds(2))
         expectEqual(world.value(of: "a", at: leader.name), nil)
         expectEqual(world.answer(to: id, within: .seconds(2))?.response.status, .ok)
@@ -104,7 +148,12 @@ struct RateLimitRetryTests {
 
     @Test func clientAgent_reachesItsServerAgain_afterItWasKilledBeforeARetry() throws {
         let world = try cluster(servers: 1, #""read_rate":0"#)
-        _ = try require(world.advance(upTo: .seconds(60)) { world.cluster.requests.hasPaused(of: world["c1"]) })
+        _ = try require(
+            world.advance(upTo: .seconds(60)) {
+                world.cluster.requests.hasPaused(of: world["c1"])
+            }
+        )
+
         try world.inject(.crash("c1"), for: .seconds(20))
         world.advance(by: .seconds(30))
         expect(world.put("a", "1", at: "c1"))

@@ -8,7 +8,8 @@ import Testing
 struct RequestLimitsTests {
     private func world(_ mode: String, reads: String = "1", writes: String = "1") throws -> TestWorld {
         try TestWorld(
-            json: #"{"limits":{"request_limits":{"mode":"\#(mode)","read_rate":\#(reads),"write_rate":\#(writes)}}}"#)
+            json: #"{"limits":{"request_limits":{"mode":"\#(mode)","read_rate":\#(reads),"write_rate":\#(writes)}}}"#
+        )
     }
 
     /// The burst is ten seconds' worth.
@@ -16,13 +17,16 @@ struct RequestLimitsTests {
         let world = try world("enforcing", writes: "1000")
         let all = (0..<12).map { _ in world.send("GET", "/v1/kv/absent") }
         expect(all.prefix(9).allSatisfy { $0.status == .notFound })
+
         let refused = try require(all.last)
         expectEqual(refused.status.code, 429)
         expectEqual(refused.text, "rate limit exceeded, try again later or against a different server")
         expectEqual(world.send("PUT", "/v1/kv/a", body: [0x61]).status, .ok)
+
         // What operators need is not limited.
         expectEqual(world.send("GET", "/v1/status/leader").status, .ok)
         expectEqual(world.send("GET", "/v1/operator/raft/configuration").status, .ok)
+
         world.advance(by: .seconds(2))
         expectEqual(world.send("GET", "/v1/kv/absent").status, .notFound)
     }
@@ -33,12 +37,17 @@ struct RequestLimitsTests {
         expectEqual(refused?.status.code, 503)
         expectEqual(
             refused.map(\.text),
-            "rate limit exceeded for operation that can only be performed by the leader, try again later")
+            "rate limit exceeded for operation that can only be performed by the leader, try again later"
+        )
+
         let log = world.world.cluster.agents[0].log.entries(from: 0).map(\.text).joined(separator: "\n")
         expect(
             log.contains(
                 "[DEBUG] agent.server.rpc-rate-limit: RPC exceeded allowed rate limit: rpc=KVS.Apply "
-                    + "source_addr=127.0.0.1:28300 limit_type=global/write limit_enforced=true"))
+                    + "source_addr=127.0.0.1:28300 limit_type=global/write limit_enforced=true"
+            )
+        )
+
         world.advance(by: .seconds(10))
         expect(world.send("GET", "/v1/agent/metrics").text, contains: "consul.rpc.rate_limit.exceeded")
     }
@@ -56,6 +65,7 @@ struct RequestLimitsTests {
         let world = try world("enforcing")
         _ = (0..<12).map { _ in world.send("GET", "/v1/kv/absent") }
         expectEqual(world.send("GET", "/v1/kv/absent").status.code, 429)
+
         let agent = world.world.cluster.agents[0]
         var configuration = agent.configuration
         configuration.limits.requests.mode = "disabled"
@@ -77,15 +87,21 @@ struct RequestLimitsTests {
 
     @Test func calls_haveConsulsNames() throws {
         let names = [
-            ("GET", "/v1/kv/a?recurse", "KVS.List"), ("GET", "/v1/kv/a?keys", "KVS.ListKeys"),
-            ("GET", "/v1/kv/a", "KVS.Get"), ("GET", "/v1/catalog/service/web", "Catalog.ServiceNodes"),
-            ("GET", "/v1/health/state/any", "Health.ChecksInState"), ("PUT", "/v1/session/create", "Session.Apply"),
+            ("GET", "/v1/kv/a?recurse", "KVS.List"),
+            ("GET", "/v1/kv/a?keys", "KVS.ListKeys"),
+            ("GET", "/v1/kv/a", "KVS.Get"),
+            ("GET", "/v1/catalog/service/web", "Catalog.ServiceNodes"),
+            ("GET", "/v1/health/state/any", "Health.ChecksInState"),
+            ("PUT", "/v1/session/create", "Session.Apply"),
             ("GET", "/v1/catalog/nodes", "Catalog.ListNodes"),
         ]
+
         let world = try world("permissive", reads: "0", writes: "0")
         for (method, target, name) in names {
             _ = world.send(method, target, body: method == "PUT" ? Array("{}".utf8) : [])
-            let last = world.world.cluster.agents[0].log.entries(from: 0).last { $0.line.part.hasSuffix("rate-limit") }
+            let last = world.world.cluster.agents[0].log.entries(from: 0).last {
+                $0.line.part.hasSuffix("rate-limit")
+            }
             expectEqual(last?.line.values.first?.text, name)
         }
     }

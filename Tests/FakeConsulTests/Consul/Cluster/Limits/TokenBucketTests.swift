@@ -19,8 +19,10 @@ struct TokenBucketTests {
         var bucket = TokenBucket(rate: .perSecond(2), burst: 3)
         let first = passes(&bucket, at: fourAtOnce)
         expectEqual(first, [true, true, true, false])
+
         let then = passes(&bucket, at: [.milliseconds(400), .milliseconds(500), .milliseconds(600)])
         expectEqual(then, [false, true, false])
+
         let later = passes(&bucket, at: fourAtOnce.map { $0 + .seconds(3600) })
         expectEqual(later, [true, true, true, false])
     }

@@ -16,17 +16,19 @@ struct MetricsFailoverTests {
 
     /// How long it takes until a series has a value.
     private func wait(_ lab: ClusterLab, _ agent: Int, _ series: String, _ value: Double) -> Double? {
-        lab.wait(.seconds(60), every: .milliseconds(500)) { lab.scrape(agent)["consul_" + series] == value }.map {
-            Double($0.nanoseconds) / 1e9
-        }
+        lab
+            .wait(.seconds(60), every: .milliseconds(500)) { lab.scrape(agent)["consul_" + series] == value }
+            .map { Double($0.nanoseconds) / 1e9 }
     }
 
-    @Test(arguments: [3, 4] as [UInt64]) func leaderKilled_countersThenGaugesFollow(_ seed: UInt64) throws {
+    @Test(arguments: [3, 4] as [UInt64])
+    func leaderKilled_countersThenGaugesFollow(_ seed: UInt64) throws {
         let lab = settled(seed: seed)
         let old = try require(lab.leader)
         let client = lab.clients.lowerBound
         expectEqual(lab.scrape(old)["consul_server_isLeader"], 1)
         expectEqual(lab.scrape(old)["consul_raft_peers"], 3)
+
         let before = lab.scrape(client)
         lab.crash(old)
         lab.wait(.seconds(30)) { lab.leader != nil && lab.leader != old }
@@ -36,8 +38,12 @@ struct MetricsFailoverTests {
         expectEqual(early["consul_raft_state_leader"], 1)
         expectEqual(early["consul_raft_peers"], 3)
         expectEqual(early["consul_raft_state_candidate"].map { $0 >= 1 }, true)
-        let timeouts = lab.liveServers.compactMap { lab.scrape($0)["consul_raft_transition_heartbeat_timeout"] }
+
+        let timeouts = lab.liveServers.compactMap {
+            lab.scrape($0)["consul_raft_transition_heartbeat_timeout"]
+        }
         expect(timeouts.contains { $0 >= 1 })
+
         // The gauge comes up to ten seconds late.
         expectEqual(early["consul_server_isLeader"], 0)
         let events = "consul_serf_events_consul:new_leader{network=\"lan\"}"
@@ -47,6 +53,7 @@ struct MetricsFailoverTests {
         for agent in lab.liveServers + [client] {
             expect(wait(lab, agent, "serf_member_failed{network=\"lan\"}", 1) != nil)
         }
+
         try expectLessThan(require(wait(lab, new, "autopilot_healthy", 0)), 5)
         expectEqual(lab.scrape(new)["consul_autopilot_failure_tolerance"], 0)
         try expectAtMost(require(wait(lab, new, "members_servers{datacenter=\"dc1\"}", 2)), 10)
@@ -59,23 +66,31 @@ struct MetricsFailoverTests {
         let lab = settled()
         let leader = try require(lab.leader)
         let follows = lab.scrape(leader)["consul_raft_state_follower"] ?? 0
-        for server in lab.servers where server != leader { lab.crash(server) }
+        for server in lab.servers where server != leader {
+            lab.crash(server)
+        }
+
         lab.run(for: .seconds(5))
         let early = lab.scrape(leader)
         expectEqual(early["consul_raft_transition_leader_lease_timeout"], 1)
         expectEqual(early["consul_raft_state_follower"], follows + 1)
         expectEqual(early["consul_server_isLeader"], 1)
         expectEqual(early["consul_mesh_active_root_ca_expiry"]?.isNaN, true)
+
         lab.run(for: .seconds(20))
         let later = lab.scrape(leader)
         expectEqual(later["consul_server_isLeader"], 0)
         expectEqual(later["consul_autopilot_healthy"], 0)
+
         let elections = (later["consul_raft_state_candidate"] ?? 0) - (early["consul_raft_state_candidate"] ?? 0)
         expect(elections, isIn: 8...20, "\(elections)")
+
         // A client agent's calls fail.
         let client = lab.clients.lowerBound
         _ = lab.ask("GET", "/v1/kv/a", at: client)
-        let failed = lab.scrape(client).values.filter { $0.key.hasPrefix("consul_client_rpc_failed") }.map(\.value)
+        let failed = lab.scrape(client).values
+            .filter { $0.key.hasPrefix("consul_client_rpc_failed") }
+            .map(\.value)
         expectAtLeast(failed.reduce(0, +), 1)
     }
 
@@ -89,6 +104,7 @@ struct MetricsFailoverTests {
         expectEqual(lab.scrape(new)["consul_server_isLeader"], 1)
         expectEqual(lab.scrape(old)["consul_server_isLeader"], 0)
         expectEqual(lab.scrape(old)["consul_raft_transition_leader_lease_timeout"], 1)
+
         lab.healLinks()
         lab.run(for: .seconds(30))
         let failed = lab.scrape(new)["consul_serf_member_failed{network=\"lan\"}"]
@@ -99,12 +115,16 @@ struct MetricsFailoverTests {
     @Test func slowLink_showsInTheLeadersLastContact() throws {
         let lab = settled()
         let leader = try require(lab.leader)
-        func contact() -> Double { lab.scrape(leader)["consul_raft_leader_lastContact{quantile=\"0.5\"}"] ?? .nan }
+        func contact() -> Double {
+            lab.scrape(leader)["consul_raft_leader_lastContact{quantile=\"0.5\"}"] ?? .nan
+        }
+
         expectLessThan(contact(), 100)
         lab.act { cluster in
             cluster.links.usual.latency = .milliseconds(150)
             cluster.topologyChanged()
         }
+
         lab.run(for: .seconds(20))
         expectGreaterThan(contact(), 100, "\(contact())")
     }
@@ -115,6 +135,7 @@ struct MetricsFailoverTests {
             _ = lab.ask("PUT", "/v1/kv/a", "x", at: 0)
             return lab.ask("GET", "/v1/agent/metrics?format=prometheus", at: 0).text
         }
+
         let first = text()
         expectEqual(first, text())
         expectGreaterThan(first.count, 50_000)

@@ -21,6 +21,7 @@ struct MetricsFamiliesTests {
             let labels = words.count > 3 ? words[3].split(separator: ",").map(String.init) : []
             all[words[0]] = Recorded(type: words[1], agents: words[2], labels: Set(labels))
         }
+
         return all
     }()
 
@@ -30,14 +31,18 @@ struct MetricsFamiliesTests {
             for path in [
                 "agent/services", "catalog/nodes", "catalog/services", "health/service/web", "kv/a", "session/list",
                 "status/leader",
-            ] { _ = lab.ask("GET", "/v1/" + path, at: agent) }
+            ] {
+                _ = lab.ask("GET", "/v1/" + path, at: agent)
+            }
+
             _ = lab.ask("PUT", "/v1/kv/a", "x", at: agent)
             _ = lab.ask("PUT", "/v1/session/create", "{}", at: agent)
             _ = lab.ask("PUT", "/v1/txn", #"[{"KV": {"Verb": "get", "Key": "a"}}]"#, at: agent)
         }
     }
 
-    @Test(arguments: ["l", "f", "c"]) func agent_showsTheFamiliesOfARealOne(_ part: String) throws {
+    @Test(arguments: ["l", "f", "c"])
+    func agent_showsTheFamiliesOfARealOne(_ part: String) throws {
         let lab = ClusterLab(clients: 1, seed: 3, release: .v1_16, json: ClusterLab.telemetry)
         lab.settle()
         Self.work(lab)
@@ -45,12 +50,14 @@ struct MetricsFamiliesTests {
         let leader = try require(lab.leader)
         let follower = try require(lab.servers.first { $0 != leader })
         let scrape = lab.scrape(part == "l" ? leader : part == "f" ? follower : lab.clients.lowerBound)
+
         for (name, family) in Self.recorded.sorted(by: { $0.key < $1.key }) where family.agents.contains(part) {
             expectEqual(scrape.families[name]?.type, family.type, "\(name)")
             // An agent shows a zero without labels for each metric that it has not used yet. Servers use all gauges.
             let isUsed = scrape.families[name]?.isZero == false || family.type == "gauge" && part != "c"
             expectEqual(scrape.families[name]?.labels, isUsed ? family.labels : [], "\(name)")
         }
+
         // A leader has some metrics for each follower, with its ID in their names.
         let followers = part == "l" ? lab.servers.filter { $0 != leader } : []
         let ownNames = followers.flatMap { follower in
@@ -64,7 +71,10 @@ struct MetricsFamiliesTests {
 
     @Test func table_knowsEveryRecordedName() {
         let known = Dictionary(
-            Metric.all.flatMap { metric in metric.prometheusNames().map { ($0, metric) } }, uniquingKeysWith: { $1 })
+            Metric.all.flatMap { metric in metric.prometheusNames().map { ($0, metric) } },
+            uniquingKeysWith: { $1 }
+        )
+
         let open = Metric.all.filter { $0.name.contains("*") }
         for (name, family) in Self.recorded {
             let metric =

@@ -9,7 +9,9 @@ import Testing
 struct RaftMetricsTests {
     /// The lines for a release: the name, type and labels of each metric.
     private static func recorded(_ release: String) -> [String] {
-        SourceFile.text(at: "fixtures/facts/raft-metrics.txt").split(separator: "\n").filter { !$0.hasPrefix("#") }
+        SourceFile.text(at: "fixtures/facts/raft-metrics.txt")
+            .split(separator: "\n")
+            .filter { !$0.hasPrefix("#") }
             .compactMap { line in
                 let words = line.split(separator: " ").map(String.init)
                 guard words[2].split(separator: ",").contains(Substring(release)) else { return nil }
@@ -26,13 +28,18 @@ struct RaftMetricsTests {
             let key = isOfPeer ? parts.dropLast(5).joined(separator: "_") + "_*" : name
             all[key, default: (family.type, [])].labels.formUnion(family.labels)
         }
-        return all.map { name, family in
-            ([name, family.type] + (family.labels.isEmpty ? [] : [family.labels.sorted().joined(separator: ",")]))
-                .joined(separator: " ")
-        }.sorted()
+
+        return
+            all
+            .map { name, family in
+                ([name, family.type] + (family.labels.isEmpty ? [] : [family.labels.sorted().joined(separator: ",")]))
+                    .joined(separator: " ")
+            }
+            .sorted()
     }
 
-    @Test(arguments: ["1.16", "1.22", "2.0"]) func serversWithADisk_haveTheMetricsOfRealOnes(_ name: String) throws {
+    @Test(arguments: ["1.16", "1.22", "2.0"])
+    func serversWithADisk_haveTheMetricsOfRealOnes(_ name: String) throws {
         let release = try require(ConsulRelease(name))
         let lab = ClusterLab(clients: 1, seed: 3, release: release, json: ClusterLab.telemetry)
         lab.settle()
@@ -50,12 +57,20 @@ struct RaftMetricsTests {
     @Test func writeAheadLog_countsEntries_andItsChecksReadThem() {
         let lab = ClusterLab(clients: 0, seed: 3, json: ClusterLab.telemetry)
         lab.settle()
-        func count(_ name: String) -> Double { lab.scrape(0)["consul_raft_" + name] ?? 0 }
+
+        func count(_ name: String) -> Double {
+            lab.scrape(0)["consul_raft_" + name] ?? 0
+        }
+
         let before = count("wal_log_entries_written")
-        for number in 0..<10 { _ = lab.ask("PUT", "/v1/kv/\(number)", "x", at: 0) }
+        for number in 0..<10 {
+            _ = lab.ask("PUT", "/v1/kv/\(number)", "x", at: 0)
+        }
+
         let written = count("wal_log_entries_written")
         expect(written, isIn: before + 10...before + 12, "\(before) and \(written)")
         expectEqual(count("wal_log_appends"), written)
+
         lab.run(for: .seconds(120))
         expectAtLeast(count("wal_log_entries_read"), written)
         expectAtLeast(count("logstore_verifier_ranges_verified"), 2)
@@ -74,14 +89,18 @@ struct UnreadableMetricsTests {
     private func server(_ release: String, dev: Bool = false, at second: Int) throws -> TestWorld {
         let settings = #""simulation": {"consul_version": "\#(release)"}}"#
         return try TestWorld(
-            flags: dev ? ["-dev"] : [], json: (dev ? "{" : Self.disk) + settings,
-            now: TestWorld.startTime + .seconds(second))
+            flags: dev ? ["-dev"] : [],
+            json: (dev ? "{" : Self.disk) + settings,
+            now: TestWorld.startTime + .seconds(second)
+        )
     }
 
     /// Returns the time until a condition holds, to a tenth of a second.
     private func wait(_ world: TestWorld, until condition: () -> Bool) -> Duration {
         let start = world.now
-        while !condition(), world.now - start < .seconds(30) { world.advance(by: .milliseconds(100)) }
+        while !condition(), world.now - start < .seconds(30) {
+            world.advance(by: .milliseconds(100))
+        }
         return world.now - start
     }
 
@@ -91,23 +110,23 @@ struct UnreadableMetricsTests {
 
     /// A real server is elected after five to ten seconds. If that is in the interval of its start, the NaN is gone at
     /// once, and otherwise when the next interval is over.
-    @Test(arguments: ["1.16", "1.22"], [0, 2, 7, 9]) func metricsOfANewServer_fail_untilItLeads(
-        _ release: String, _ second: Int
-    ) throws {
+    @Test(arguments: ["1.16", "1.22"], [0, 2, 7, 9])
+    func metricsOfANewServer_fail_untilItLeads(_ release: String, _ second: Int) throws {
         let world = try server(release, at: second)
         let answer = world.send("GET", "/v1/agent/metrics")
         expectEqual(answer.status, .internalServerError)
         expectEqual(String(decoding: answer.body, as: UTF8.self), "json: unsupported value: NaN")
+
         let other = try server(release, at: second)
         let elected = wait(other) { other.scrape["consul_mesh_active_root_ca_expiry"]?.isNaN == false }
         expect(elected, isIn: Duration.seconds(5)...Duration.seconds(10), "\(elected)")
+
         let isSoon = elected < .seconds(10 - second)
         expectEqual(waitForMetrics(world), isSoon ? elected : .seconds(20 - second))
     }
 
-    @Test(arguments: [true, false], [0, 7]) func metricsOfConsul2_fail_untilTheSecondIntervalIsOver(
-        _ dev: Bool, _ second: Int
-    ) throws {
+    @Test(arguments: [true, false], [0, 7])
+    func metricsOfConsul2_fail_untilTheSecondIntervalIsOver(_ dev: Bool, _ second: Int) throws {
         let world = try server("2.0", dev: dev, at: second)
         expectEqual(world.send("GET", "/v1/agent/metrics").status, .internalServerError)
         // The stream begins, and ends without data.
@@ -116,9 +135,8 @@ struct UnreadableMetricsTests {
         expectNil(world.pieces[stream])
     }
 
-    @Test(arguments: ["1.16", "1.22"], 0..<10) func metricsOfADevAgent_areReadableAtOnce(
-        _ release: String, _ second: Int
-    ) throws {
+    @Test(arguments: ["1.16", "1.22"], 0..<10)
+    func metricsOfADevAgent_areReadableAtOnce(_ release: String, _ second: Int) throws {
         let world = try server(release, dev: true, at: second)
         expectEqual(world.send("GET", "/v1/agent/metrics").status, .ok)
     }
@@ -133,12 +151,18 @@ struct UnreadableMetricsTests {
         lab.act { $0.tell($0.agents[old]) { _ = try? $0.transferLeadership(to: nil) } }
         lab.run(for: .seconds(2))
         expectNotEqual(lab.leader, old)
-        func status() -> Int { lab.ask("GET", "/v1/agent/metrics", at: old).status }
+
+        func status() -> Int {
+            lab.ask("GET", "/v1/agent/metrics", at: old).status
+        }
+
         expectEqual(status(), 200)
         lab.run(for: .seconds(5))
         expectEqual(status(), 500)
+
         lab.run(for: .seconds(8))
         expectEqual(status(), 500)
+
         lab.run(for: .seconds(2))
         expectEqual(status(), 200)
     }

@@ -24,15 +24,24 @@ struct Scrape {
                 last = String(words[2])
                 families[last] = Family(type: String(words[3]))
             }
+
             guard !line.hasPrefix("#"), let value = words.last else { continue }
+
             let series = String(line.dropLast(value.count + 1))
             let number = Double(value) ?? .nan
             values[series] = number
-            if number.magnitude > 0 { families[last]?.isZero = false }
+
+            if number.magnitude > 0 {
+                families[last]?.isZero = false
+            }
+
             guard let brace = series.firstIndex(of: "{") else { continue }
+
             for label in series[series.index(after: brace)...].split(separator: ",") {
                 let name = String(label.prefix { $0 != "=" })
-                if name != "quantile", label.contains("=\"") { families[last]?.labels.insert(name) }
+                if name != "quantile", label.contains("=\"") {
+                    families[last]?.labels.insert(name)
+                }
             }
         }
     }
@@ -44,7 +53,9 @@ extension ClusterLab {
     /// Telemetry as the deployment guide has it.
     static let telemetry = #""telemetry": {"prometheus_retention_time": "1h", "disable_hostname": true}"#
 
-    func scrape(_ agent: Int) -> Scrape { Scrape(ask("GET", "/v1/agent/metrics?format=prometheus", at: agent).text) }
+    func scrape(_ agent: Int) -> Scrape {
+        Scrape(ask("GET", "/v1/agent/metrics?format=prometheus", at: agent).text)
+    }
 }
 
 extension TestWorld {

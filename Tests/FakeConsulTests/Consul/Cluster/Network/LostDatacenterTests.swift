@@ -18,14 +18,20 @@ struct LostDatacenterTests {
 
     private func awaitGossip() {
         expect(
-            world.wait(.seconds(70)) { world.cluster.memberStatus(of: world["s1.dc2"], seenBy: world["s1"]) == .failed }
+            world.wait(.seconds(70)) {
+                world.cluster.memberStatus(of: world["s1.dc2"], seenBy: world["s1"]) == .failed
+            }
         )
     }
 
     @Test func killedServer_refusesConnections_untilTheRebalance() {
         world.cluster.crash(world["s1.dc2"])
         awaitGossip()
-        expectEqual(world.send("GET", target, at: "s1")?.text.hasSuffix("connect: connection refused"), true)
+        expectEqual(
+            world.send("GET", target, at: "s1")?.text.hasSuffix("connect: connection refused"),
+            true
+        )
+
         world.advance(by: .seconds(90))
         expectEqual(world.send("GET", target, at: "s1")?.text, offline)
         expectEqual(world.send("GET", "/v1/catalog/datacenters", at: "s1")?.text.contains("dc2"), true)
@@ -35,12 +41,14 @@ struct LostDatacenterTests {
         let start = world.now
         world.cluster.freeze(world["s1.dc2"])
         awaitGossip()
+
         // By now, a failed keep-alive has closed the old connection.
         world.advance(by: .seconds(6))
         expectNil(world.send("GET", target, at: "s1", within: .seconds(12)))
         expect(world.wait(.seconds(170)) { world["s1"].remoteServers["dc2"]?.isOffline == true })
         expect(world.now - start, isIn: Duration.seconds(110)...(.seconds(150)), "\(world.now - start)")
         expectEqual(world.send("GET", target, at: "s1", within: .zero)?.text, offline)
+
         world.cluster.thaw(world["s1.dc2"])
         world.advance(by: .seconds(60))
         expectEqual(world.send("GET", target, at: "s1")?.status, 404)

@@ -7,7 +7,9 @@ import Testing
 
 /// Calls between two agents, without a cluster around them.
 struct RPCNetworkTests {
-    private final class Outcomes { var texts: [String] = [] }
+    private final class Outcomes {
+        var texts: [String] = []
+    }
 
     private let machines = Machines(startingAt: Instant(nanoseconds: 0), random: SeededRandom(seed: 1))
     private let network: RPCNetwork
@@ -20,10 +22,17 @@ struct RPCNetworkTests {
         let plan = try AgentPlan.development("")
         let agents = [0, 1].map { number in
             Agent(
-                number: number, identity: plan.identity, configuration: plan.configuration, server: nil,
-                random: SeededRandom(seed: 1), startingAt: Instant(nanoseconds: 0))
+                number: number,
+                identity: plan.identity,
+                configuration: plan.configuration,
+                server: nil,
+                random: SeededRandom(seed: 1),
+                startingAt: Instant(nanoseconds: 0)
+            )
         }
-        (source, target) = (agents[0], agents[1])
+
+        source = agents[0]
+        target = agents[1]
     }
 
     /// Calls the target, which answers at once.
@@ -47,7 +56,12 @@ struct RPCNetworkTests {
 
     private func cut(_ isCut: Bool) {
         let partition = LinkSet.isolating(source.machine, from: [source.machine, target.machine])
-        if isCut { machines.links.cut(partition) } else { machines.links.heal(partition) }
+        if isCut {
+            machines.links.cut(partition)
+        } else {
+            machines.links.heal(partition)
+        }
+
         network.linksChanged(at: nil)
     }
 
@@ -86,6 +100,7 @@ struct RPCNetworkTests {
         expectEqual(outcomes.texts, ["answer"])
         expect(network.hasStuckCall(of: source))
         expectEqual(network.stuckClientCalls, 0)
+
         cut(false)
         advance(by: .seconds(5))
         expectEqual(outcomes.texts, ["answer", "answer"])
@@ -99,6 +114,7 @@ struct RPCNetworkTests {
         call()
         advance(by: .seconds(38))
         expectEqual(outcomes.texts.count, 1)
+
         advance(by: .seconds(2))
         expectEqual(outcomes.texts.last, "rpc error making call: EOF")
     }
@@ -110,6 +126,7 @@ struct RPCNetworkTests {
         call(timeout: .seconds(7))
         advance(by: .seconds(7))
         expectEqual(outcomes.texts.last, "rpc error making call: i/o deadline reached")
+
         cut(false)
         advance(by: .seconds(60))
         expectEqual(outcomes.texts.count, 2)
@@ -120,6 +137,7 @@ struct RPCNetworkTests {
         machines.links[source.machine] = .frozen
         advance(by: .seconds(10))
         expect(outcomes.texts.isEmpty)
+
         machines.links[source.machine] = .running
         machines.release(source.machine)
         advance(by: .seconds(10))

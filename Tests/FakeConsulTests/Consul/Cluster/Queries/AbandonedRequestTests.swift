@@ -16,14 +16,14 @@ struct AbandonedRequestTests {
         expect(world.change { $0.clientHungUp(id) })
         expectEqual(world.cluster.blockedClientCount, 0)
         expectEqual(world.cluster.parked.count(on: world["s1"].number), 1)
+
         let time = try require(world.advance(upTo: .seconds(13)) { !world.isWaiting(id) })
         expectAtLeast(time, .milliseconds(11_800))
         expect(world.cluster.requests.abandoned.isEmpty)
     }
 
-    @Test(arguments: ["health/service/web?", "catalog/service/web?cached&"]) func queryOfTheAgentsCaches_isCancelled(
-        target: String
-    ) throws {
+    @Test(arguments: ["health/service/web?", "catalog/service/web?cached&"])
+    func queryOfTheAgentsCaches_isCancelled(target: String) throws {
         let world = try TestWorld(servers: 1, clients: 1)
         let id = world.submit("GET", "/v1/\(target)index=999999&wait=12s", at: "c1")
         world.advance(by: .milliseconds(200))
@@ -37,11 +37,16 @@ struct AbandonedRequestTests {
         world.advance(by: .seconds(15))
         let leader = try require(world.leader)
         let follower = try require(world.cluster.serverAgents.first { $0 !== leader })
-        for _ in 0..<11 { _ = world.put("flood", "x", at: leader.name) }
+
+        for _ in 0..<11 {
+            _ = world.put("flood", "x", at: leader.name)
+        }
+
         let id = world.submit("PUT", "/v1/kv/a", "late", at: follower.name)
         world.advance(by: .milliseconds(1))
         world.hangUp(id)
         expectEqual(world.value(of: "a", at: leader.name), nil)
+
         world.advance(by: .seconds(8))
         expectEqual(world.value(of: "a", at: leader.name), "late")
     }

@@ -18,11 +18,14 @@ struct KeptAnswersTests {
         expectEqual(world.text("GET", old).text, "[]")
     }
 
-    @Test(arguments: Effort.seeds(8)) func answersAndWatchers_areUpToDate_afterRandomChanges(seed: UInt64) throws {
+    @Test(arguments: Effort.seeds(8))
+    func answersAndWatchers_areUpToDate_afterRandomChanges(seed: UInt64) throws {
         let watches = try RandomCatalog(seed: seed)
         for round in 1...60 {
             watches.change()
-            if let mistake = watches.findMistake() { return expect(false, "seed \(seed), round \(round): \(mistake)") }
+            if let mistake = watches.findMistake() {
+                return expect(false, "seed \(seed), round \(round): \(mistake)")
+            }
         }
     }
 }
@@ -45,13 +48,18 @@ private final class RandomCatalog {
 
     private static let nodes = ["n1", "n2", "N1"]
     private static let services = ["a", "b", "c"]
+
     private static let targets =
         ["health/service/a", "health/service/b?passing", "health/service/c?tag=t", "health/connect/a"] + [
-            "health/connect/b", "health/checks/a", "health/state/passing", "health/node/n1", "catalog/service/a",
+            "health/connect/b",
+            "health/checks/a",
+            "health/state/passing",
+            "health/node/n1",
+            "catalog/service/a",
             "health/service/b?cached",
-        ] + ["catalog/connect/a", "catalog/node/n1", "catalog/services", "catalog/nodes", "internal/ui/services"] + [
-            "session/node/n1", "kv/?recurse",
-        ]
+        ] + [
+            "catalog/connect/a", "catalog/node/n1", "catalog/services", "catalog/nodes", "internal/ui/services",
+        ] + ["session/node/n1", "kv/?recurse"]
 
     init(seed: UInt64) throws {
         world = try TestWorld(seed: seed)
@@ -65,14 +73,22 @@ private final class RandomCatalog {
     // MARK: Changes
 
     func change() {
-        let (node, service) = (pick(Self.nodes), pick(Self.services))
+        let node = pick(Self.nodes)
+        let service = pick(Self.services)
         switch random.below(10) {
-        case 0...3: put("catalog/register", registration(of: node))
+        case 0...3:
+            put("catalog/register", registration(of: node))
         case 4:
-            put("catalog/deregister", #"{"Node":"\#(node)"\#(pick(["", #","ServiceID":"1""#, #","CheckID":"1""#]))}"#)
-        case 5: put("agent/service/register", instance("Name"))
-        case 6: put("agent/service/deregister/\(pick(["1", "2"]))")
-        case 7: put("session/create", #"{"Node":"\#(node)","Checks":[],"Behavior":"delete"}"#)
+            put(
+                "catalog/deregister",
+                #"{"Node":"\#(node)"\#(pick(["", #","ServiceID":"1""#, #","CheckID":"1""#]))}"#
+            )
+        case 5:
+            put("agent/service/register", instance("Name"))
+        case 6:
+            put("agent/service/deregister/\(pick(["1", "2"]))")
+        case 7:
+            put("session/create", #"{"Node":"\#(node)","Checks":[],"Behavior":"delete"}"#)
         case 8:
             // A transaction that fails is rolled back.
             let last = pick(["", #",{"KV":{"Verb":"check-index","Key":"none","Index":9}}"#])
@@ -83,30 +99,43 @@ private final class RandomCatalog {
             put("kv/\(pick(["k", "l"]))", service)
             world.advance(by: .seconds(Int64(random.below(3))))
         }
+
         follow()
     }
 
     private func registration(of node: String) -> String {
         var parts = [#""Node":"\#(node)","Address":"\#(pick(["x", "y"]))""#]
         // A node that takes another one's ID replaces it.
-        if random.below(4) == 0 { parts.append(#""ID":"00000000-0000-0000-0000-00000000000\#(pick(["1", "2"]))""#) }
-        if random.below(3) > 0 { parts.append(#""Service":\#(instance("Service"))"#) }
+        if random.below(4) == 0 {
+            parts.append(#""ID":"00000000-0000-0000-0000-00000000000\#(pick(["1", "2"]))""#)
+        }
+        if random.below(3) > 0 {
+            parts.append(#""Service":\#(instance("Service"))"#)
+        }
+
         if random.below(3) > 0 {
             let status = pick(["passing", "warning", "critical"])
             parts.append(#""Check":{"CheckID":"1","Status":"\#(status)","ServiceID":"\#(pick(["", "1", "2"]))"}"#)
         }
+
         return "{\(parts.joined(separator: ","))}"
     }
 
     private func instance(_ name: String) -> String {
         let kind = pick([
-            "", "", #","Tags":["t"]"#, #","Connect":{"Native":true}"#,
+            "",
+            "",
+            #","Tags":["t"]"#,
+            #","Connect":{"Native":true}"#,
             #","Kind":"connect-proxy","Port":1,"Proxy":{"DestinationServiceName":"\#(pick(Self.services))"}"#,
         ])
+
         return #"{"ID":"\#(pick(["1", "2"]))","\#(name)":"\#(pick(Self.services))"\#(kind)}"#
     }
 
-    private func pick(_ texts: [String]) -> String { random.pick(from: texts) ?? "" }
+    private func pick(_ texts: [String]) -> String {
+        random.pick(from: texts) ?? ""
+    }
 
     private func put(_ path: String, _ body: String = "") {
         let answer = world.text("PUT", "/v1/" + path, body)
@@ -124,8 +153,12 @@ private final class RandomCatalog {
                     watchers[number].index = answer.headers[.consulIndex].flatMap(UInt64.init) ?? 1
                     watchers[number].told = answer.text
                 }
+
                 let watcher = watchers[number]
-                watchers[number].request = world.submit("GET", "\(watcher.target)index=\(watcher.index)&wait=9m")
+                watchers[number].request = world.submit(
+                    "GET",
+                    "\(watcher.target)index=\(watcher.index)&wait=9m"
+                )
             }
         }
     }
@@ -142,17 +175,28 @@ private final class RandomCatalog {
     func findMistake() -> String? {
         let kept = watchers.map { world.text("GET", $0.target).text }
         let keptPassing = passing
+
         // From here on, nothing is known.
         world.cluster.agents[0].server?.store.healthCache.forgetAll()
-        if keptPassing != passing { return "kept \(keptPassing), not \(passing), after \(changes)" }
+        if keptPassing != passing {
+            return "kept \(keptPassing), not \(passing), after \(changes)"
+        }
+
         for (number, kept) in kept.enumerated() {
-            let watcher = watchers[number], isStreamed = Self.isStreamed(watcher.target)
+            let watcher = watchers[number]
+            let isStreamed = Self.isStreamed(watcher.target)
             reads += 1
-            let target = "\(watcher.target)new=\(reads)", new = world.text("GET", target).text
-            if new != kept { return report(watcher, "answers", kept, new) }
+            let target = "\(watcher.target)new=\(reads)"
+            let new = world.text("GET", target).text
+
+            if new != kept {
+                return report(watcher, "answers", kept, new)
+            }
+
             let answer = isStreamed ? world.send("GET", target + "&index=1") : world.send("GET", target)
             let isNew = answer.text != watcher.latest
             watchers[number].latest = answer.text
+
             // The index of some changes is that of an earlier one, so Consul's watchers do not learn of them. Those of
             // a stream do.
             let index = answer.headers[.consulIndex].flatMap(UInt64.init) ?? 1
@@ -160,6 +204,7 @@ private final class RandomCatalog {
                 return report(watcher, "told its watcher at \(watcher.index)", watcher.told, answer.text)
             }
         }
+
         return nil
     }
 

@@ -14,7 +14,10 @@ struct QueryFailoverTests {
         expectEqual(targets(.init(nearest: 2)), ["dc2", "dc3"])
         expectEqual(targets(.init(nearest: 9)), ["dc2", "dc3", "dc4"])
         expectEqual(targets(.init(nearest: 1, datacenters: ["dc4", "dc9", "dc2"])), ["dc2", "dc4"])
-        expectEqual(targets(.init(targets: [.init(datacenter: "dc3"), .init(peer: "p"), .init()])), ["dc3", "p"])
+        expectEqual(
+            targets(.init(targets: [.init(datacenter: "dc3"), .init(peer: "p"), .init()])),
+            ["dc3", "p"]
+        )
     }
 
     @Test func query_failsOverToOtherDatacenters() throws {
@@ -24,18 +27,26 @@ struct QueryFailoverTests {
         let harness = TestWorld(try .deployed(servers))
         harness.advance(by: .seconds(20))
         let registered = harness.send(
-            "PUT", "/v1/catalog/register", #"{"Node":"n","Address":"10.0.0.1","Service":{"Service":"web"}}"#, at: "s2")
+            "PUT",
+            "/v1/catalog/register",
+            #"{"Node":"n","Address":"10.0.0.1","Service":{"Service":"web"}}"#,
+            at: "s2"
+        )
         expectEqual(registered?.status, 200)
+
         for (name, failover) in [("near", #""NearestN":3"#), ("named", #""Datacenters":["dc9","dc3"]"#)] {
             let body = #"{"Name":"\#(name)","Service":{"Service":"web","Failover":{\#(failover)}},"DNS":{"TTL":"3s"}}"#
             expectEqual(harness.send("POST", "/v1/query", body, at: "s0")?.status, 200)
         }
+
         let near = harness.send("GET", "/v1/query/near/execute", at: "s0")?.text ?? ""
         expect(near, contains: #""Datacenter":"dc3","PeerName":"","Failovers":"#)
         expect(near, contains: #""TTL":"3s""#)
+
         let named = harness.send("GET", "/v1/query/named/execute", at: "s0")?.text ?? ""
         expect(named, contains: #""Node":"n""#)
         expect(named, contains: #""Datacenter":"dc3","PeerName":"","Failovers":1"#)
+
         harness.cluster.crash(harness["s2"])
         let lost = harness.send("GET", "/v1/query/named/execute", at: "s0")
         expectEqual(lost?.status, 200)

@@ -47,6 +47,7 @@ struct StreamingHealthTests {
         let failed = try result(of: id, in: world, within: .milliseconds(10))
         expectEqual(failed.status, 503)
         expectEqual(failed.text, "error reading from server: EOF")
+
         // The agent continues with another server.
         world.advance(by: .seconds(15))
         let index = try require(world.send("GET", path + "?cached", at: "c1")?.header("X-Consul-Index"))
@@ -65,11 +66,17 @@ struct StreamingHealthTests {
         expectEqual(answer.after, .seconds(39))
     }
 
-    @Test(arguments: [false, true]) func watcher_gets500_whenItsServerShutsDown(leaves: Bool) throws {
+    @Test(arguments: [false, true])
+    func watcher_gets500_whenItsServerShutsDown(leaves: Bool) throws {
         let world = try cluster()
         let id = watch(world)
         let server = try streamServer(world)
-        if leaves { world.cluster.leave(server) } else { world.cluster.terminate(server) }
+        if leaves {
+            world.cluster.leave(server)
+        } else {
+            world.cluster.terminate(server)
+        }
+
         let answer = try result(of: id, in: world, within: .seconds(30))
         expectEqual(answer.status, 500)
         expectEqual(answer.text, "subscription closed by server, server is shutting down")
@@ -106,7 +113,11 @@ struct StreamingHealthTests {
         let world = try cluster()
         let id = watch(world)
         try world.inject(.crash(.servers))
-        expectEqual(try result(of: id, in: world, within: .seconds(1)).text, "error reading from server: EOF")
+        expectEqual(
+            try result(of: id, in: world, within: .seconds(1)).text,
+            "error reading from server: EOF"
+        )
+
         var errors: [String] = []
         for _ in 0..<4 {
             let answer = try require(world.send("GET", path + "?index=999999", at: "c1"))
@@ -114,9 +125,11 @@ struct StreamingHealthTests {
             expect(answer.seconds, isIn: 9.6...16, "\(answer.seconds)")
             errors.append(answer.text)
         }
+
         let refused = #"connection error: desc = "transport: Error while dialing: dial tcp "#
         expect(errors[0], hasPrefix: refused, errors[0])
         expect(errors[0], hasSuffix: #"connect: connection refused""#, errors[0])
+
         world.advance(by: .seconds(60))
         let late = world.send("GET", path + "?index=999999", at: "c1", within: .seconds(200))
         expectEqual(late?.text, "resolver error: resolver produced no addresses")
@@ -131,6 +144,7 @@ struct StreamingHealthTests {
         expectEqual(cached.header("X-Cache"), "HIT")
         expect(cached.text, contains: "web-1")
         expectEqual(world.send("GET", path + "?index=1", at: "c1", within: .zero)?.text, cached.text)
+
         // Other parameters have their own view.
         expectEqual(world.send("GET", path + "?cached&passing", at: "c1")?.status, 503)
         expectEqual(world.send("GET", path + "?index=1&tag=a&wait=2s", at: "c1")?.text, "[]")
@@ -139,8 +153,10 @@ struct StreamingHealthTests {
     @Test func view_isRemoved_twentyMinutesAfterItsLastQuery() throws {
         let world = try cluster()
         expectEqual(world.send("GET", path + "?cached", at: "c1")?.header("X-Cache"), "MISS")
+
         world.advance(by: .seconds(19 * 60))
         expectEqual(world.send("GET", path + "?cached", at: "c1")?.header("X-Cache"), "HIT")
+
         world.advance(by: .seconds(20 * 60))
         expect(world["c1"].streamConnections.streams.isEmpty)
         expect(world.cluster.parked.isEmpty)
@@ -151,8 +167,12 @@ struct StreamingHealthTests {
         let limits = #"{"limits":{"request_limits":{"mode":"enforcing","read_rate":2}}}"#
         let world = try cluster("dc1=1+1", json: limits)
         for _ in 0..<100 {
-            expectEqual(world.send("GET", path + "?index=1", at: "c1", within: .milliseconds(10))?.status, 200)
+            expectEqual(
+                world.send("GET", path + "?index=1", at: "c1", within: .milliseconds(10))?.status,
+                200
+            )
         }
+
         expectEqual(world["c1"].streamConnections.streams.count, 1)
     }
 
@@ -162,20 +182,29 @@ struct StreamingHealthTests {
         try register("remote", in: world, at: "s1.dc2")
         expectEqual(try result(of: id, in: world, within: .seconds(1)).status, 200)
         expectEqual(world.send("GET", path + "?dc=dc2&cached", at: "c1")?.text.contains("remote"), true)
+
         let waiting = watch(world, "dc=dc2")
         world.cluster.crash(world["s1.dc2"])
-        expectEqual(try result(of: waiting, in: world, within: .seconds(1)).text, "error reading from server: EOF")
+        expectEqual(
+            try result(of: waiting, in: world, within: .seconds(1)).text,
+            "error reading from server: EOF"
+        )
     }
 
     @Test func invalidFilter_isRejectedAtOnce() throws {
         let world = try cluster()
-        expectEqual(world.send("GET", path + "?index=1&filter=Nothing==1", at: "c1", within: .zero)?.status, 500)
+        expectEqual(
+            world.send("GET", path + "?index=1&filter=Nothing==1", at: "c1", within: .zero)?.status,
+            500
+        )
     }
 
     @Test func views_areLimited() throws {
         let world = try TestWorld()
         let name = String(repeating: "a", count: 100_000)
-        for number in 0..<100 { _ = world.send("GET", "\(path)?cached&tag=\(name)\(number)") }
+        for number in 0..<100 {
+            _ = world.send("GET", "\(path)?cached&tag=\(name)\(number)")
+        }
         expectLessThan(world.cluster.agents[0].views.count, 90)
     }
 
@@ -189,22 +218,34 @@ struct StreamingHealthTests {
         let empty = try result(of: short, in: world, within: .seconds(1))
         expectEqual(empty.status, 200)
         expectEqual(empty.text, "[]")
+
         let denied = try result(of: long, in: world, within: .seconds(14))
         expectEqual(denied.status, 403)
         expectEqual(denied.text, "ACL not found")
         expectGreaterThan(denied.seconds, 8.5)
     }
 
-    @Test(arguments: [("1.18.2", 200), ("1.19.0", 403)]) func deletedToken_endsAShortWait_dependingOnTheRelease(
-        release: String, status: Int
-    ) throws {
+    @Test(arguments: [("1.18.2", 200), ("1.19.0", 403)])
+    func deletedToken_endsAShortWait_dependingOnTheRelease(release: String, status: Int) throws {
         let acl = ACLBearer.configuration(defaultPolicy: "deny").dropLast()
         let world = try TestWorld(json: #"\#(acl),"simulation":{"consul_version":"\#(release)"}}"#)
         let manager = [("X-Consul-Token", ACLBearer.secret)]
-        let token = try JSONParser.parse(world.send("PUT", "/v1/acl/token", headers: manager, body: [0x7b, 0x7d]).body)
+        let token = try JSONParser.parse(
+            world.send(
+                "PUT",
+                "/v1/acl/token",
+                headers: manager,
+                body: [0x7b, 0x7d]
+            ).body
+        )
+
         let headers = [("X-Consul-Token", try require(token.at("/SecretID")?.text))]
         let id = world.submit("GET", path + "?index=999999&wait=5s", headers: headers)
-        _ = world.send("DELETE", "/v1/acl/token/" + (try require(token.at("/AccessorID")?.text)), headers: manager)
+        _ = world.send(
+            "DELETE",
+            "/v1/acl/token/" + (try require(token.at("/AccessorID")?.text)),
+            headers: manager
+        )
         expectEqual(try result(of: id, in: world, within: .seconds(5)).status, status)
     }
 
@@ -236,6 +277,7 @@ struct StreamingHealthTests {
             stream = world["c1"].streamConnections.streams.first
             expect(stream != nil)
         }
+
         expectNil(stream)
     }
 }

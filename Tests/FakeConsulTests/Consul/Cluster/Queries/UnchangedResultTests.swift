@@ -11,7 +11,9 @@ struct UnchangedResultTests {
     private let world: TestWorld
     private let target = "/v1/kv/a?index=999&wait=12s"
 
-    init() throws { world = try TestWorld() }
+    init() throws {
+        world = try TestWorld()
+    }
 
     @Test func missingKey_withTooHighAnIndex_missesItsCreation() {
         let id = world.submit("GET", target)
@@ -23,6 +25,7 @@ struct UnchangedResultTests {
         let early = world.submit("GET", target)
         world.write("/v1/kv/a-2", "x")
         expect(world.isWaiting(early))
+
         let late = world.submit("GET", target)
         world.write("/v1/kv/a", "x")
         expectEqual(world.answer(to: early)?.status, .ok)
@@ -44,8 +47,12 @@ struct UnchangedResultTests {
         world.write("/v1/config", #"{"Kind":"service-defaults","Name":"web","Protocol":"http"}"#)
         let target = "/v1/\(path)?merge-central-config"
         let id = world.submit("GET", "\(target)&index=\(try require(world.index(target)))")
-        world.write("/v1/config", #"{"Kind":"service-defaults","Name":"web","Protocol":"http","Meta":{"a":"b"}}"#)
+        world.write(
+            "/v1/config",
+            #"{"Kind":"service-defaults","Name":"web","Protocol":"http","Meta":{"a":"b"}}"#
+        )
         expect(world.isWaiting(id))
+
         world.write("/v1/config", #"{"Kind":"service-defaults","Name":"web","Protocol":"grpc"}"#)
         expectEqual(world.answer(to: id)?.text.contains("grpc"), true)
     }

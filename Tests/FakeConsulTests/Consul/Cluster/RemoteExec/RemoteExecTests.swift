@@ -16,7 +16,8 @@ struct RemoteExecTests {
     }
 
     /// Leaves a job as the client does, and returns the orders for its command.
-    @discardableResult private func exec(_ job: String, at world: TestWorld? = nil) -> [CommandOrder] {
+    @discardableResult
+    private func exec(_ job: String, at world: TestWorld? = nil) -> [CommandOrder] {
         let world = world ?? self.world
         _ = world.text("PUT", "/v1/kv/_rexec/\(session)/job?acquire=\(session)", job)
         _ = world.text("PUT", "/v1/event/fire/_rexec", #"{"Prefix":"_rexec","Session":"\#(session)"}"#)
@@ -31,18 +32,23 @@ struct RemoteExecTests {
     @Test func command_isRun_andItsOutputAndStatusAreStored() throws {
         expectEqual(exec(#"{"Command":"uptime","Wait":2000000000}"#), [.run(.line("uptime"))])
         expectEqual(value("ack"), "")
+
         let id = try require(world.commands.first?.id)
         world.commandReported(id, .output(Array("up\n".utf8)))
         expectEqual(value("out/00000"), "up\n")
         expectEqual(world.commands.last?.order, .goOn)
+
         // A silent command still runs.
         world.advance(by: .seconds(2))
         expectEqual(value("out/00001"), "")
         expectNil(value("out/00002"))
+
         world.commandReported(id, .exit(3))
         expectEqual(value("exit"), "3")
+
         world.advance(by: .seconds(4))
         expectNil(value("out/00002"))
+
         // The event is for the agents alone.
         expectEqual(world.text("GET", "/v1/event/list").text.filter { $0 != "\n" }, "[]")
     }
@@ -50,7 +56,10 @@ struct RemoteExecTests {
     @Test func programsAndScripts_areRunAsSuch() {
         exec(#"{"Args":["ls","-l"],"Wait":1}"#)
         exec(#"{"Script":"ZWNobyBoaQ==","Wait":1}"#)
-        expectEqual(world.commands.map(\.order), [.run(.program(["ls", "-l"])), .run(.script(Array("echo hi".utf8)))])
+        expectEqual(
+            world.commands.map(\.order),
+            [.run(.program(["ls", "-l"])), .run(.script(Array("echo hi".utf8)))]
+        )
     }
 
     @Test func commandThatCannotBeRun_has255AsItsStatus() throws {
@@ -76,7 +85,8 @@ struct RemoteExecTests {
         expectEqual(world.commands.count, 2)
     }
 
-    @Test(arguments: ["", "{", "[]"]) func brokenJobs_areLeftAlone(_ job: String) {
+    @Test(arguments: ["", "{", "[]"])
+    func brokenJobs_areLeftAlone(_ job: String) {
         expect(exec(job).isEmpty)
         expectNil(value("ack"))
     }

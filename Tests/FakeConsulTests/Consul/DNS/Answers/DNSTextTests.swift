@@ -8,11 +8,20 @@ import Testing
 struct DNSTextTests {
     /// consul agent/dns_test.go TestEncodeKVasRFC1464
     @Test(arguments: [
-        ("color", "blue", "color=blue"), ("equation", "a=4", "equation=a=4"), ("a=a", "true", "a`=a=true"),
-        ("a\\=a", "false", "a`=a=false"), ("=", "\\=", "`==="), ("string", "\"Cat\"", "string=\"Cat\""),
-        ("string2", "`abc`", "string2=``abc``"), ("novalue", "", "novalue="), ("a b", "c d", "a b=c d"),
-        ("abc ", "123 ", "abc` =123 "), ("abc\u{0}", "x", "abc\u{0}=x"), (" a b ", " ", "` a b` = "),
-    ]) func metadata_isWrittenAsRFC1464Says(_ key: String, _ value: String, _ text: String) {
+        ("color", "blue", "color=blue"),
+        ("equation", "a=4", "equation=a=4"),
+        ("a=a", "true", "a`=a=true"),
+        ("a\\=a", "false", "a`=a=false"),
+        ("=", "\\=", "`==="),
+        ("string", "\"Cat\"", "string=\"Cat\""),
+        ("string2", "`abc`", "string2=``abc``"),
+        ("novalue", "", "novalue="),
+        ("a b", "c d", "a b=c d"),
+        ("abc ", "123 ", "abc` =123 "),
+        ("abc\u{0}", "x", "abc\u{0}=x"),
+        (" a b ", " ", "` a b` = "),
+    ])
+    func metadata_isWrittenAsRFC1464Says(_ key: String, _ value: String, _ text: String) {
         expectEqual(String(decoding: DNSText.meta(key, value), as: UTF8.self), text)
     }
 
@@ -38,11 +47,16 @@ struct DNSTextTests {
     @Test(arguments: [
         ("10.0.0.1", "1.0.0.10.in-addr.arpa."),
         ("2001:db8::567:89ab", "b.a.9.8.7.6.5.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.8.b.d.0.1.0.0.2.ip6.arpa."),
-    ]) func address_hasAReverseName(_ address: String, _ name: String) throws {
+    ])
+    func address_hasAReverseName(_ address: String, _ name: String) throws {
         expectEqual(DNSReverse.name(of: try require(IPAddress(address))), name)
         expectEqual(DNSReverse.address(of: name), address)
     }
 
-    @Test(arguments: ["x.0.0.10.in-addr.arpa.", "0.10.in-addr.arpa.", "in-addr.arpa.", "1.2.ip6.arpa.", "a.consul."])
-    func otherNames_haveNoAddress(_ name: String) { expectNil(DNSReverse.address(of: name)) }
+    @Test(arguments: [
+        "x.0.0.10.in-addr.arpa.", "0.10.in-addr.arpa.", "in-addr.arpa.", "1.2.ip6.arpa.", "a.consul.",
+    ])
+    func otherNames_haveNoAddress(_ name: String) {
+        expectNil(DNSReverse.address(of: name))
+    }
 }

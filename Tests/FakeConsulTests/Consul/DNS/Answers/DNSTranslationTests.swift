@@ -15,9 +15,11 @@ struct DNSTranslationTests {
         return node
     }()
 
-    private func translation(_ type: DNSType, datacenter: String = "dc1", translates: Bool = true) throws
-        -> DNSTranslation
-    {
+    private func translation(
+        _ type: DNSType,
+        datacenter: String = "dc1",
+        translates: Bool = true
+    ) throws -> DNSTranslation {
         let json = #"{"translate_wan_addrs": \#(translates)}"#
         let plan = try AgentPlan.forTests(flags: ["-dev"], json: json)
         let settings = DNSSettings(plan.configuration, nodeName: "node1", datacenter: "dc1")
@@ -33,7 +35,10 @@ struct DNSTranslationTests {
     @Test func otherDatacenters_haveAddressesOfTheWAN_whereTheyAreTranslated() throws {
         try expectEqual(translation(.a, datacenter: "dc2").address(of: Self.node), "1.2.3.4")
         try expectEqual(translation(.aaaa, datacenter: "dc2").address(of: Self.node), "2001:db8::2")
-        try expectEqual(translation(.a, datacenter: "dc2", translates: false).address(of: Self.node), "10.0.0.1")
+        try expectEqual(
+            translation(.a, datacenter: "dc2", translates: false).address(of: Self.node),
+            "10.0.0.1"
+        )
     }
 
     @Test func ports_followTheirAddresses() throws {
@@ -44,6 +49,7 @@ struct DNSTranslationTests {
         try expectEqual(translation(.any).port(of: service), 80)
         try expectEqual(translation(.any, datacenter: "dc2").port(of: service), 8080)
         try expectEqual(translation(.a, datacenter: "dc2").address(of: service), "4.3.2.1")
+
         service.taggedAddresses = ["wan": ServiceAddress(address: "4.3.2.1")]
         try expectEqual(translation(.any, datacenter: "dc2").port(of: service), 80)
     }

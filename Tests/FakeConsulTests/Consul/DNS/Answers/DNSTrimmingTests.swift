@@ -7,9 +7,12 @@ import Testing
 
 /// What is left out of large answers (consul agent/dns_test.go TestDNS_trimUDPResponse_..., TestDNS_syncExtra).
 struct DNSTrimmingTests {
-    private func trimming(_ json: String = "{}", isTCP: Bool = false, size: Int? = nil, type: DNSType = .a) throws
-        -> DNSTrimming
-    {
+    private func trimming(
+        _ json: String = "{}",
+        isTCP: Bool = false,
+        size: Int? = nil,
+        type: DNSType = .a
+    ) throws -> DNSTrimming {
         let plan = try AgentPlan.forTests(flags: ["-dev"], json: json)
         let settings = DNSSettings(plan.configuration, nodeName: "node1", datacenter: "dc1")
         return DNSTrimming(settings: settings, isTCP: isTCP, payloadSize: size, type: type)
@@ -20,9 +23,24 @@ struct DNSTrimmingTests {
         for number in 0..<count {
             let target = DNSName("ip-10-0-1-\(number).node.dc1.consul")
             let service = DNSService(weight: 1, port: 80, target: target)
-            reply.answers.append(DNSRecord(DNSName("redis-cache.query.consul"), .srv, ttl: 0, .service(service)))
-            reply.additionals.append(DNSRecord(target, address: IPAddress(v4: 0x0a00_0100 + UInt32(number)), ttl: 0))
+            reply.answers.append(
+                DNSRecord(
+                    DNSName("redis-cache.query.consul"),
+                    .srv,
+                    ttl: 0,
+                    .service(service)
+                )
+            )
+
+            reply.additionals.append(
+                DNSRecord(
+                    target,
+                    address: IPAddress(v4: 0x0a00_0100 + UInt32(number)),
+                    ttl: 0
+                )
+            )
         }
+
         return reply
     }
 
@@ -50,7 +68,8 @@ struct DNSTrimmingTests {
         expect(reply.flags.contains(.truncated))
     }
 
-    @Test(arguments: [1024, 4096]) func clientsWithEDNS_getWhatFits(_ size: Int) throws {
+    @Test(arguments: [1024, 4096])
+    func clientsWithEDNS_getWhatFits(_ size: Int) throws {
         var reply = services(100)
         try trimming(size: size, type: .srv).trim(&reply)
         let length = DNSEncoder.length(of: reply, compresses: true)
@@ -70,8 +89,14 @@ struct DNSTrimmingTests {
     @Test func authorities_goFirst() throws {
         var reply = services(3)
         reply.authorities = (0..<30).map {
-            DNSRecord(DNSName("consul"), .ns, ttl: 0, .name(DNSName("a-rather-long-name-\($0).node.dc1.consul")))
+            DNSRecord(
+                DNSName("consul"),
+                .ns,
+                ttl: 0,
+                .name(DNSName("a-rather-long-name-\($0).node.dc1.consul"))
+            )
         }
+
         try trimming().trim(&reply)
         expect(reply.authorities.isEmpty)
         expect(!reply.answers.isEmpty)
@@ -90,7 +115,13 @@ struct DNSTrimmingTests {
             DNSRecord(DNSName(name), .cname, ttl: 0, .name(DNSName(target)))
         }
         let address = DNSRecord(DNSName("end.consul"), address: IPAddress(v4: 1), ttl: 0)
-        let extra = [record("A.consul", "b.consul"), record("b.consul", "end.consul"), address, record("x", "x")]
+        let extra = [
+            record("A.consul", "b.consul"),
+            record("b.consul", "end.consul"),
+            address,
+            record("x", "x"),
+        ]
+
         let targets = DNSTrimming.Targets(extra)
         var reply = DNSMessage()
         let service = DNSService(weight: 1, port: 80, target: DNSName("a.Consul"))

@@ -16,26 +16,36 @@ struct DNSDecoderTests {
 
     @Test(arguments: [
         // A name that refers to itself, and two that refer to each other.
-        [0xc0, 12, 0, 1, 0, 1], [0xc0, 14, 0xc0, 12, 0, 1, 0, 1],
+        [0xc0, 12, 0, 1, 0, 1],
+        [0xc0, 14, 0xc0, 12, 0, 1, 0, 1],
         // A reference beyond the end, a half one, a label of no known kind, one that is cut off.
-        [0xff, 0xff, 0, 1, 0, 1], [0xc0], [0x80, 0, 0, 1], [63, 1, 2],
+        [0xff, 0xff, 0, 1, 0, 1],
+        [0xc0],
+        [0x80, 0, 0, 1],
+        [63, 1, 2],
         // No end.
         [1, 0x61],
-    ]) func name_thatCannotBe_isRefused(_ rest: [UInt8]) {
+    ])
+    func name_thatCannotBe_isRefused(_ rest: [UInt8]) {
         #expect(throws: FormatError.self) { try DNSDecoder.decode(Self.header + rest) }
     }
 
     @Test func name_thatIsTooLong_isRefused() {
         let label = [UInt8(63)] + [UInt8](repeating: 0x61, count: 63)
         let name = label + label + label + label + [UInt8(0)]
-        #expect(throws: FormatError("a name is too long")) { try DNSDecoder.decode(Self.header + name + [0, 1, 0, 1]) }
+        #expect(throws: FormatError("a name is too long")) {
+            try DNSDecoder.decode(Self.header + name + [0, 1, 0, 1])
+        }
     }
 
     @Test func wrongRecordCounts_areIgnored() throws {
-        var bytes: [UInt8] = [0, 7, 1, 0, 0, 1, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1, 0x61, 0, 0, 1, 0, 1]
+        var bytes: [UInt8] = [
+            0, 7, 1, 0, 0, 1, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1, 0x61, 0, 0, 1, 0, 1,
+        ]
         let message = try DNSDecoder.decode(bytes)
         expectEqual(message.questions, [DNSQuestion(name: DNSName("a"), type: .a)])
         expect(message.answers.isEmpty)
+
         bytes += [0]
         #expect(throws: FormatError.self) { try DNSDecoder.decode(bytes) }
     }
@@ -44,6 +54,7 @@ struct DNSDecoderTests {
         let question = Self.header.dropLast(5) + [1, 0, 0, 0, 0, 1, 0x61, 0, 0, 1, 0, 1]
         let good = [0, 0, 1, 0, 1, 0, 0, 0, 0, 0, 4, 1, 2, 3, 4] as [UInt8]
         #expect(throws: Never.self) { try DNSDecoder.decode(question + good) }
+
         for length: UInt8 in [3, 5, 200] {
             var bad = good
             bad[10] = length
@@ -57,8 +68,10 @@ struct DNSDecoderTests {
             let size = UInt8(option.count)
             return head + [0, 0, 41, 16, 0, 0, 0, 0, 0, 0, size + 4, 0, 8, 0, size] + option
         }
+
         #expect(throws: Never.self) { try DNSDecoder.decode(packet([0, 1, 24, 0, 1, 2, 3])) }
         #expect(throws: Never.self) { try DNSDecoder.decode(packet([0, 0, 0, 0])) }
+
         for bad: [UInt8] in [[0, 1], [0, 1, 33, 0], [0, 2, 129, 0], [0, 3, 0, 0], [0, 0, 8, 0]] {
             #expect(throws: FormatError.self) { try DNSDecoder.decode(packet(bad)) }
         }

@@ -6,7 +6,8 @@ import Testing
 @testable import FakeConsul
 
 struct DNSEncoderTests {
-    @Test(arguments: [true, false]) func message_roundTrips(_ compresses: Bool) throws {
+    @Test(arguments: [true, false])
+    func message_roundTrips(_ compresses: Bool) throws {
         let bytes = try require(DNSEncoder.encode(DNSSamples.everything, compresses: compresses))
         try expectEqual(DNSDecoder.decode(bytes), DNSSamples.everything)
         expectEqual(DNSEncoder.length(of: DNSSamples.everything, compresses: compresses), bytes.count)
@@ -22,6 +23,7 @@ struct DNSEncoderTests {
         let service = DNSService(weight: 1, port: 80, target: DNSName("web.service.consul"))
         message.answers = [DNSRecord(DNSName("web.service.consul"), .srv, ttl: 0, .service(service))]
         let short = try require(DNSEncoder.encode(message, compresses: true))
+
         // Header, question, then 2 bytes for the name, 10 for the record's head, 6 and the whole target.
         expectEqual(short.count, 12 + 24 + 2 + 10 + 6 + 20)
         let long = try require(DNSEncoder.encode(message, compresses: false))
@@ -31,9 +33,13 @@ struct DNSEncoderTests {
     @Test func message_isNil_whenItCannotBeEncoded() {
         var message = DNSSamples.question(String(repeating: "x", count: 64) + ".consul")
         expectNil(DNSEncoder.encode(message, compresses: true))
+
         message = DNSSamples.question("a.consul")
-        message.answers = [DNSRecord(DNSName("a"), .txt, ttl: 0, .texts([Array(repeating: 0x61, count: 256)]))]
+        message.answers = [
+            DNSRecord(DNSName("a"), .txt, ttl: 0, .texts([Array(repeating: 0x61, count: 256)]))
+        ]
         expectNil(DNSEncoder.encode(message, compresses: true))
+
         message.answers = (0..<300).map { _ in
             DNSRecord(DNSName("a"), .txt, ttl: 0, .texts([Array(repeating: 0x61, count: 255)]))
         }
@@ -51,7 +57,13 @@ struct DNSEncoderTests {
 
     @Test func clientSubnet_isCutToItsLength() throws {
         var message = DNSSamples.question("a.consul")
-        let subnet = DNSClientSubnet(family: 1, sourceLength: 20, scopeLength: 20, address: IPAddress(v4: 0xc0a8_ffff))
+        let subnet = DNSClientSubnet(
+            family: 1,
+            sourceLength: 20,
+            scopeLength: 20,
+            address: IPAddress(v4: 0xc0a8_ffff)
+        )
+
         message.additionals = [DNSRecord(.root, .opt, ttl: 0, .options([.subnet(subnet)]))]
         let bytes = try require(DNSEncoder.encode(message, compresses: true))
         expectEqual(bytes.suffix(11), [0, 8, 0, 7, 0, 1, 20, 20, 0xc0, 0xa8, 0xf0])

@@ -14,5 +14,7 @@ struct DNSEscapesTests {
         expectEqual(DNSEscapes.bytes(of: ".").first?.isEscaped, false)
     }
 
-    @Test func digitsBeyondAByte_wrapAround() { expectEqual(DNSEscapes.bytes(of: #"\999"#).map(\.byte), [231]) }
+    @Test func digitsBeyondAByte_wrapAround() {
+        expectEqual(DNSEscapes.bytes(of: #"\999"#).map(\.byte), [231])
+    }
 }

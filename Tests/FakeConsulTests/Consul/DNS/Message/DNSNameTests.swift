@@ -8,7 +8,10 @@ import Testing
 struct DNSNameTests {
     @Test func text_becomesLabels_andBack() {
         let name = DNSName("web.service.consul")
-        expectEqual(name.wire, [3] + Array("web".utf8) + [7] + Array("service".utf8) + [6] + Array("consul".utf8) + [0])
+        expectEqual(
+            name.wire,
+            [3] + Array("web".utf8) + [7] + Array("service".utf8) + [6] + Array("consul".utf8) + [0]
+        )
         expectEqual(name.text, "web.service.consul.")
         expectEqual(name, DNSName("web.service.consul."))
         expectEqual(name.labels, ["web", "service", "consul"])
@@ -36,7 +39,11 @@ struct DNSNameTests {
     }
 
     @Test(arguments: ["a..b", ".a", String(repeating: "x", count: 64) + ".consul"])
-    func name_isNotSound_whereALabelIsEmptyOrTooLong(_ text: String) { expect(!DNSName(text).isSound) }
+    func name_isNotSound_whereALabelIsEmptyOrTooLong(_ text: String) {
+        expect(!DNSName(text).isSound)
+    }
 
-    @Test func backslashAtTheEnd_isIgnored() { expectEqual(DNSName("ab\\").labels, ["ab"]) }
+    @Test func backslashAtTheEnd_isIgnored() {
+        expectEqual(DNSName("ab\\").labels, ["ab"])
+    }
 }

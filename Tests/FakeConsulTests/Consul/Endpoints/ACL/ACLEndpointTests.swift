@@ -9,7 +9,9 @@ import Testing
 struct ACLEndpointTests {
     private let acl: ACLWorld
 
-    init() throws { acl = try ACLWorld() }
+    init() throws {
+        acl = try ACLWorld()
+    }
 
     // MARK: Bootstrap
 
@@ -33,8 +35,11 @@ struct ACLEndpointTests {
         agent.disk.carryOut(.write(.data, id: "acl-bootstrap-reset", Array("\(index + 1)\n".utf8)))
         expect(
             acl.ask("PUT", "/v1/acl/bootstrap") == (
-                500, "Invalid bootstrap reset index (specified \(index + 1), reset index: \(index))"
-            ))
+                500,
+                "Invalid bootstrap reset index (specified \(index + 1), reset index: \(index))"
+            )
+        )
+
         agent.disk.carryOut(.write(.data, id: "acl-bootstrap-reset", Array("\(index)\n".utf8)))
         expectEqual(acl.ask("PUT", "/v1/acl/bootstrap").status, 200)
         expectNil(agent.disk.file("acl-bootstrap-reset"))
@@ -67,8 +72,10 @@ struct ACLEndpointTests {
         expectEqual(acl.ask("GET", "/v1/acl/tokens?servicename=api").text, "[]")
         expect(
             acl.ask("GET", "/v1/acl/tokens?servicename=web&role=x") == (
-                500, "can only filter by one of policy, role, serviceName, or methodName at a time"
-            ))
+                500,
+                "can only filter by one of policy, role, serviceName, or methodName at a time"
+            )
+        )
     }
 
     @Test func token_mayNotBeMadeTwice() {
@@ -76,8 +83,11 @@ struct ACLEndpointTests {
         expectEqual(acl.ask("PUT", "/v1/acl/token", #"{"AccessorID":"\#(id)"}"#).status, 200)
         expect(
             acl.ask("PUT", "/v1/acl/token", #"{"SecretID":"\#(id)"}"#) == (
-                500, "Invalid Token: SecretID is already in use"
-            ))
+                500,
+                "Invalid Token: SecretID is already in use"
+            )
+        )
+
         let reserved = "00000000-0000-0000-0000-000000000042"
         expectEqual(
             acl.ask("PUT", "/v1/acl/token", #"{"AccessorID":"\#(reserved)"}"#).text,
@@ -88,11 +98,18 @@ struct ACLEndpointTests {
     @Test func token_keepsWhatIsImmutable() {
         let made = acl.member("AccessorID", of: "PUT", "/v1/acl/token", #"{"Description":"a"}"#)
         let target = "/v1/acl/token/" + made
-        expectEqual(acl.ask("PUT", target, #"{"Local":true}"#).text, "Cannot toggle local mode of \(made)")
-        expectEqual(acl.ask("PUT", target, #"{"ExpirationTTL":"1h"}"#).text, "Cannot change expiration time of \(made)")
+        expectEqual(
+            acl.ask("PUT", target, #"{"Local":true}"#).text,
+            "Cannot toggle local mode of \(made)"
+        )
+        expectEqual(
+            acl.ask("PUT", target, #"{"ExpirationTTL":"1h"}"#).text,
+            "Cannot change expiration time of \(made)"
+        )
         expectEqual(
             acl.ask("PUT", target, #"{"SecretID":"6a1253d2-1785-24fd-91c2-f8e78c745599"}"#).text,
-            "Changing a token's SecretID is not permitted")
+            "Changing a token's SecretID is not permitted"
+        )
         expect(
             acl.ask("PUT", target, #"{"AccessorID":"x"}"#) == (400, "Token Accessor ID in URL and payload do not match")
         )
@@ -102,8 +119,10 @@ struct ACLEndpointTests {
         let own = acl.member("AccessorID", of: "GET", "/v1/acl/token/self")
         expect(
             acl.ask("DELETE", "/v1/acl/token/" + own) == (
-                500, "Deletion of the request's authorization token is not permitted"
-            ))
+                500,
+                "Deletion of the request's authorization token is not permitted"
+            )
+        )
     }
 
     @Test func policyWords_areRefusedAsTokens() {
@@ -135,26 +154,39 @@ struct ACLEndpointTests {
             [{"Resource":"key","Segment":"a/c","Access":"write"},
             {"Resource":"key","Segment":"a/","Access":"write-prefix"},{"Resource":"acl","Access":"READ"}]
             """
+
         let answer = acl.ask("POST", "/v1/internal/acl/authorize", body, token: secret)
         let allowed = JSONValue.reading(Array(answer.text.utf8))?.elements.map { $0["Allow"] == .bool(true) }
         expectEqual(allowed, [true, false, false])
         expect(
             acl.ask("POST", "/v1/internal/acl/authorize", #"[{"Resource":"x","Access":"read"}]"#) == (
-                400, "Invalid ACL resource requested: \"x\""
-            ))
+                400,
+                "Invalid ACL resource requested: \"x\""
+            )
+        )
         expect(
             acl.ask("POST", "/v1/internal/acl/authorize", #"[{"Resource":"node","Access":"list"}]"#) == (
-                400, "Invalid access level for node resource: list"
-            ))
+                400,
+                "Invalid access level for node resource: list"
+            )
+        )
         expectEqual(acl.ask("POST", "/v1/internal/acl/authorize", "[]").text, "[]")
     }
 
     @Test func agentTokens_areKept_whereThatIsWanted() throws {
         let acl = try ACLWorld(#""enable_token_persistence":true"#)
-        expectEqual(acl.ask("PUT", "/v1/agent/token/default", #"{"Token":"\#(ACLWorld.management)"}"#).status, 200)
+        expectEqual(
+            acl.ask("PUT", "/v1/agent/token/default", #"{"Token":"\#(ACLWorld.management)"}"#).status,
+            200
+        )
         expectEqual(acl.ask("GET", "/v1/acl/tokens", token: "").status, 200)
+
         let file = acl.world.world.cluster.agents[0].disk.file("acl-tokens.json")
-        expectEqual(file.map { String(decoding: $0, as: UTF8.self) }, #"{"default":"\#(ACLWorld.management)"}"#)
+        expectEqual(
+            file.map { String(decoding: $0, as: UTF8.self) },
+            #"{"default":"\#(ACLWorld.management)"}"#
+        )
+
         var tokens = AgentTokens()
         tokens.load(file ?? [])
         expectEqual(tokens.user, ACLWorld.management)

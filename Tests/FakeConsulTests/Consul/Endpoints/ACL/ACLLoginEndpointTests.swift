@@ -9,36 +9,54 @@ struct ACLLoginEndpointTests {
     private let acl: ACLWorld
     private let signer = TokenSigner()
 
-    init() throws { try self.init(release: "1.16") }
+    init() throws {
+        try self.init(release: "1.16")
+    }
 
-    private init(release: String) throws { acl = try ACLWorld(flags: ["-dev", "-sim-consul-version=\(release)"]) }
+    private init(release: String) throws {
+        acl = try ACLWorld(flags: ["-dev", "-sim-consul-version=\(release)"])
+    }
 
     private func makeMethod(_ more: String = "") -> (status: Int, text: String) {
         let config = """
             {"JWTValidationPubKeys":[\(signer.publicKeyJSON)],"BoundIssuer":"tests","BoundAudiences":["consul"],
             "ClaimMappings":{"sub":"user","/team/name":"team"},"ListClaimMappings":{"groups":"groups"}}
             """
-        return acl.ask("PUT", "/v1/acl/auth-method", #"{"Name":"jwt","Type":"jwt"\#(more),"Config":\#(config)}"#)
+
+        return acl.ask(
+            "PUT",
+            "/v1/acl/auth-method",
+            #"{"Name":"jwt","Type":"jwt"\#(more),"Config":\#(config)}"#
+        )
     }
 
-    private func bind(_ type: String, _ name: String, _ selector: String = "", variable: String? = nil) -> (
-        status: Int, text: String
-    ) {
+    private func bind(
+        _ type: String,
+        _ name: String,
+        _ selector: String = "",
+        variable: String? = nil
+    ) -> (status: Int, text: String) {
         var json = JSONWriter()
         json.object { json in
             json.member("AuthMethod", "jwt")
             json.member("BindType", type)
             json.member("BindName", name)
             json.member("Selector", selector)
+
             if let variable {
                 json.key("BindVars")
                 StringMap(["Name": variable]).write(to: &json)
             }
         }
+
         return acl.ask("PUT", "/v1/acl/binding-rule", String(decoding: json.bytes, as: UTF8.self))
     }
 
-    private func claims(_ more: String = "", issuer: String = "tests", secondsLeft: Int64 = 600) -> String {
+    private func claims(
+        _ more: String = "",
+        issuer: String = "tests",
+        secondsLeft: Int64 = 600
+    ) -> String {
         let now = acl.world.now.seconds
         return #"{"iss":"\#(issuer)","aud":"consul","sub":"Ann","team":{"name":"red"},"groups":["dev","ops"],"#
             + #""iat":\#(now),"exp":\#(now + secondsLeft)\#(more)}"#
@@ -54,6 +72,7 @@ struct ACLLoginEndpointTests {
         expectEqual(bind("service", "${value.user}-${value.team}", #""dev" in list.groups"#).status, 200)
         expectEqual(bind("node", "n-${value.user}").status, 200)
         expectEqual(bind("service", "nobody", #"value.user == "Bob""#).status, 200)
+
         let answer = login(claims(), meta: #"{"b":"2","a":"1"}"#)
         expectEqual(answer.status, 200, "\(answer.text)")
         expect(answer.text, contains: #""ServiceName": "ann-red""#)
@@ -65,8 +84,11 @@ struct ACLLoginEndpointTests {
     }
 
     @Test(arguments: [
-        ("2.0", "", "jwt-jwt-"), ("2.0", " CI ${auth_method_name}", " CI jwt-"), ("2.1", " ${value.user} ", "Ann-"),
-    ]) func login_namesTheToken_asTheMethodSays(release: String, format: String, start: String) throws {
+        ("2.0", "", "jwt-jwt-"),
+        ("2.0", " CI ${auth_method_name}", " CI jwt-"),
+        ("2.1", " ${value.user} ", "Ann-"),
+    ])
+    func login_namesTheToken_asTheMethodSays(release: String, format: String, start: String) throws {
         let test = try Self(release: release)
         expectEqual(test.makeMethod(#","TokenNameFormat":"\#(format)""#).status, 200)
         expectEqual(test.bind("service", "web").status, 200)
@@ -80,7 +102,11 @@ struct ACLLoginEndpointTests {
         expectEqual(test.makeMethod().status, 200)
         expectEqual(test.acl.ask("PUT", "/v1/acl/policy", #"{"Name":"red"}"#).status, 200)
         expectEqual(test.bind("policy", "${value.team}").status, 200)
-        expectEqual(test.bind("templated-policy", "builtin/service", variable: "${value.user}").status, 200)
+        expectEqual(
+            test.bind("templated-policy", "builtin/service", variable: "${value.user}").status,
+            200
+        )
+
         let answer = test.login(test.claims())
         expect(answer.text, contains: #""Name": "red""#, "\(answer.text)")
         expect(answer.text, contains: #""name": "ann""#, "\(answer.text)")
@@ -96,17 +122,22 @@ struct ACLLoginEndpointTests {
         _ = bind("service", "web")
         expectEqual(
             login(claims(issuer: "other")).text,
-            "error validating claims: square/go-jose/jwt: validation failed, invalid issuer claim (iss)")
+            "error validating claims: square/go-jose/jwt: validation failed, invalid issuer claim (iss)"
+        )
         expectEqual(
             login(claims(secondsLeft: -100)).text,
-            "error validating claims: square/go-jose/jwt: validation failed, token is expired (exp)")
+            "error validating claims: square/go-jose/jwt: validation failed, token is expired (exp)"
+        )
         expectEqual(
             acl.ask("POST", "/v1/acl/login", #"{"AuthMethod":"jwt","BearerToken":"a.b"}"#).text,
-            "error parsing token: square/go-jose: compact JWS format must have three parts")
+            "error parsing token: square/go-jose: compact JWS format must have three parts"
+        )
         expect(
             acl.ask("POST", "/v1/acl/login", #"{"AuthMethod":"none","BearerToken":"x"}"#) == (
-                403, "ACL not found: auth method \"none\" not found"
-            ))
+                403,
+                "ACL not found: auth method \"none\" not found"
+            )
+        )
         expectEqual(acl.ask("POST", "/v1/acl/login", #"{"AuthMethod":"jwt"}"#).text, "missing jwt")
     }
 
@@ -118,6 +149,7 @@ struct ACLLoginEndpointTests {
         expectEqual(acl.ask("POST", "/v1/acl/logout", token: first).text, "true\n")
         expectEqual(acl.ask("GET", "/v1/acl/token/self", token: first).status, 403)
         expect(acl.ask("POST", "/v1/acl/logout") == (403, "Permission denied: token wasn't created via login"))
+
         acl.world.advance(by: .seconds(122))
         expectEqual(acl.ask("GET", "/v1/acl/token/self", token: second).status, 403)
     }
@@ -138,7 +170,8 @@ struct ACLLoginEndpointTests {
         (
             #"{"Name":"a b","Type":"jwt"}"#,
             "Invalid Auth Method: invalid Name. Only alphanumeric characters, '-' and '_' are allowed"
-        ), (#"{"Name":"a","Type":"x"}"#, "Invalid Auth Method: Type should be one of: [aws-iam jwt kubernetes]"),
+        ),
+        (#"{"Name":"a","Type":"x"}"#, "Invalid Auth Method: Type should be one of: [aws-iam jwt kubernetes]"),
         (#"{"Name":"a","Type":"jwt","MaxTokenTTL":"1s"}"#, "MaxTokenTTL 1s cannot be less than 1m0s"),
         (
             #"{"Name":"a","Type":"jwt","TokenLocality":"x"}"#,
@@ -157,7 +190,8 @@ struct ACLLoginEndpointTests {
             #"{"Name":"a","Type":"jwt","Config":{"JWTValidationPubKeys":["x"]}}"#,
             "Invalid Auth Method: error parsing public key JWTValidationPubKeys[0]: "
                 + "data does not contain any valid RSA, ECDSA, or ED25519 public keys"
-        ), (#"{"Name":"a","Type":"kubernetes"}"#, "Invalid Auth Method: Config.Host is required"),
+        ),
+        (#"{"Name":"a","Type":"kubernetes"}"#, "Invalid Auth Method: Config.Host is required"),
         (
             #"{"Name":"a","Type":"aws-iam","Config":{"BoundIAMPrincipalARNs":["arn:aws:s3::1:user/a"]}}"#,
             "Invalid Auth Method: Invalid principal ARN: \"arn:aws:s3::1:user/a\""
@@ -170,7 +204,8 @@ struct ACLLoginEndpointTests {
             #"{"Name":"a","Type":"aws-iam","Config":{"BoundIAMPrincipalARNs":["arn:aws:iam::1:a"],"STSEndpoint":"x"}}"#,
             "Invalid Auth Method: STSEndpoint is invalid: url is invalid: \"x\""
         ),
-    ]) func methods_areRefused_inConsulsWords(body: String, message: String) {
+    ])
+    func methods_areRefused_inConsulsWords(body: String, message: String) {
         expect(acl.ask("PUT", "/v1/acl/auth-method", body) == (500, message))
     }
 
@@ -181,39 +216,53 @@ struct ACLLoginEndpointTests {
         expectEqual(bind("policy", "x").text, "Invalid Binding Rule: unknown BindType \"policy\"")
         expectEqual(
             bind("service", "${value.none}").text,
-            "Invalid Binding Rule: invalid BindName: 1:3: unknown variable accessed: value.none")
+            "Invalid Binding Rule: invalid BindName: 1:3: unknown variable accessed: value.none"
+        )
         expectEqual(bind("service", "A b").text, "Invalid Binding Rule: invalid BindName")
         expectEqual(
             bind("service", "x", "foo == 1").text,
-            "invalid Binding Rule: Selector is invalid: Selector \"foo\" is not valid")
+            "invalid Binding Rule: Selector is invalid: Selector \"foo\" is not valid"
+        )
     }
 
     @Test(
         arguments: [
             ("policy", "a b", nil, "failed to validate bindType \"policy\": invalid bind name: \"a b\""),
             (
-                "service", "${value.none}", nil,
+                "service",
+                "${value.none}",
+                nil,
                 "failed to validate bindType \"service\": error interpreting template: "
                     + "1:3: unknown variable accessed: value.none"
             ),
             (
-                "templated-policy", "x", nil,
+                "templated-policy",
+                "x",
+                nil,
                 "failed to validate bindType \"templated-policy\": "
                     + "Bind name for templated-policy bind type does not match existing template name: x"
             ),
             (
-                "templated-policy", "builtin/api-gateway", "",
+                "templated-policy",
+                "builtin/api-gateway",
+                "",
                 "failed to validate bindType \"templated-policy\": templated policy failed validation: "
                     + "1 error occurred:\n\t* name is required\n\n"
-            ), ("x", "a", nil, "invalid Binding Rule: unknown BindType \"x\""),
-        ] as [(String, String, String?, String)]) func rules_areRefused_inNewerWords(
-            type: String, name: String, variable: String?, refusal: String
-        ) throws
-    {
+            ),
+            ("x", "a", nil, "invalid Binding Rule: unknown BindType \"x\""),
+        ] as [(String, String, String?, String)]
+    )
+    func rules_areRefused_inNewerWords(
+        type: String,
+        name: String,
+        variable: String?,
+        refusal: String
+    ) throws {
         let test = try Self(release: "1.22")
         _ = test.makeMethod()
         expectEqual(
             test.bind(type, name, variable: variable).text,
-            "Invalid Binding Rule: invalid BindName or BindVars: " + refusal)
+            "Invalid Binding Rule: invalid BindName or BindVars: " + refusal
+        )
     }
 }

@@ -7,7 +7,9 @@ struct TokenSigner {
     private let scalar: [UInt8]
 
     /// - Parameter number: selects the key.
-    init(number: UInt8 = 0) { scalar = Curve.p256.group.privateKey(from: (1...40).map { $0 &+ number }) }
+    init(number: UInt8 = 0) {
+        scalar = Curve.p256.group.privateKey(from: (1...40).map { $0 &+ number })
+    }
 
     /// Returns the key as a member of a key set.
     func webKey(id: String) -> String {

@@ -21,20 +21,44 @@ struct ACLBearer: Sendable {
 
     /// A policy for each kind of resource, and some of two.
     static let policies: [ACLBearer] = [
-        named("key", "read"), named("key", "list"), named("key", "write"), named("service", "read"),
-        named("service", "write"), named("node", "read"), named("node", "write"), named("agent", "read"),
-        named("agent", "write"), named("session", "read"), named("session", "write"), named("event", "read"),
-        named("event", "write"), named("query", "read"), named("query", "write"), whole("operator", "read"),
-        whole("operator", "write"), whole("keyring", "read"), whole("keyring", "write"), whole("acl", "read"),
-        whole("acl", "write"), whole("mesh", "write"), whole("peering", "read"), whole("peering", "write"),
-        pair("service", "node", "read"), pair("service", "node", "write"),
+        named("key", "read"),
+        named("key", "list"),
+        named("key", "write"),
+        named("service", "read"),
+        named("service", "write"),
+        named("node", "read"),
+        named("node", "write"),
+        named("agent", "read"),
+        named("agent", "write"),
+        named("session", "read"),
+        named("session", "write"),
+        named("event", "read"),
+        named("event", "write"),
+        named("query", "read"),
+        named("query", "write"),
+        whole("operator", "read"),
+        whole("operator", "write"),
+        whole("keyring", "read"),
+        whole("keyring", "write"),
+        whole("acl", "read"),
+        whole("acl", "write"),
+        whole("mesh", "write"),
+        whole("peering", "read"),
+        whole("peering", "write"),
+        pair("service", "node", "read"),
+        pair("service", "node", "write"),
         ACLBearer(
-            "intention-write", #"service_prefix "" { policy = "read" intentions = "write" }"#,
-            ["service": "read", "intention": "write"]), ACLBearer("empty", "", [:]),
+            "intention-write",
+            #"service_prefix "" { policy = "read" intentions = "write" }"#,
+            ["service": "read", "intention": "write"]
+        ),
+        ACLBearer("empty", "", [:]),
     ]
 
     init(_ name: String, _ rules: String, _ levels: [String: String]) {
-        (self.name, self.rules, self.levels) = (name, rules, levels)
+        self.name = name
+        self.rules = rules
+        self.levels = levels
     }
 
     private static func named(_ kind: String, _ level: String) -> ACLBearer {
@@ -47,8 +71,10 @@ struct ACLBearer: Sendable {
 
     private static func pair(_ first: String, _ second: String, _ level: String) -> ACLBearer {
         ACLBearer(
-            "\(first)-\(second)-\(level)", prefixRule(first, level) + " " + prefixRule(second, level),
-            levels(first, level).merging(levels(second, level)) { $1 })
+            "\(first)-\(second)-\(level)",
+            prefixRule(first, level) + " " + prefixRule(second, level),
+            levels(first, level).merging(levels(second, level)) { $1 }
+        )
     }
 
     private static func prefixRule(_ kind: String, _ level: String) -> String {
@@ -70,11 +96,20 @@ struct ACLBearer: Sendable {
     }
 
     private func hasOne(_ permission: String, defaultPolicy: String) -> Bool {
-        if name == "management" { return true }
+        if name == "management" {
+            return true
+        }
+
         let parts = permission.split(separator: ":").map(String.init)
         guard let level = levels[parts[0]] else { return defaultPolicy == "allow" && parts[0] != "acl" }
+
         let order = ["read", "list", "write"]
-        guard let has = order.firstIndex(of: level), let wants = order.firstIndex(of: parts[1]) else { return false }
+        guard let has = order.firstIndex(of: level),
+            let wants = order.firstIndex(of: parts[1])
+        else {
+            return false
+        }
+
         return has >= wants
     }
 }

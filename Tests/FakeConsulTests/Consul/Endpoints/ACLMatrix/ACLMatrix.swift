@@ -15,9 +15,16 @@ final class ACLMatrix {
     init(defaultPolicy: String) throws {
         self.defaultPolicy = defaultPolicy
         world = try TestWorld(json: ACLBearer.configuration(defaultPolicy: defaultPolicy))
-        for step in Self.objects { perform(step) }
+
+        for step in Self.objects {
+            perform(step)
+        }
+
         tokens.append((.management, ACLBearer.secret, ""))
-        for bearer in bearers { tokens.append(try token(for: bearer)) }
+        for bearer in bearers {
+            tokens.append(try token(for: bearer))
+        }
+
         world.advance(by: .seconds(1))
     }
 
@@ -29,9 +36,18 @@ final class ACLMatrix {
 
     /// What there is to be seen and changed.
     private static let objects = [
-        ACLStep("PUT", "/v1/agent/service/register", #"{"ID": "svc1", "Name": "svc", "Check": {"TTL": "100h"}}"#),
-        ACLStep("PUT", "/v1/agent/check/register", #"{"ID": "nodecheck", "Name": "nodecheck", "TTL": "100h"}"#),
-        ACLStep("PUT", "/v1/event/fire/e", "x"), .instance,
+        ACLStep(
+            "PUT",
+            "/v1/agent/service/register",
+            #"{"ID": "svc1", "Name": "svc", "Check": {"TTL": "100h"}}"#
+        ),
+        ACLStep(
+            "PUT",
+            "/v1/agent/check/register",
+            #"{"ID": "nodecheck", "Name": "nodecheck", "TTL": "100h"}"#
+        ),
+        ACLStep("PUT", "/v1/event/fire/e", "x"),
+        .instance,
     ]
 
     private func token(for bearer: ACLBearer) throws -> (ACLBearer, String, String) {
@@ -39,6 +55,7 @@ final class ACLMatrix {
         let asked = #"{"Name": "\#(bearer.name)", "Rules": \#(rules)}"#
         let policy = send("PUT", "/v1/acl/policy", ACLBearer.secret, asked)
         guard policy.status == .ok else { throw Mismatch("\(bearer.name): \(policy.text)") }
+
         let body = #"{"Policies": [{"Name": "\#(bearer.name)"}]}"#
         let token = try JSONParser.parse(send("PUT", "/v1/acl/token", ACLBearer.secret, body).body)
         return (bearer, token.at("/SecretID")?.text ?? "", token.at("/AccessorID")?.text ?? "")
@@ -59,18 +76,31 @@ final class ACLMatrix {
         var problems: [String] = []
         func expect(_ who: String, _ secret: String, _ expectation: ACLExpectation) {
             // An agent that leaves answers no more.
-            if row.path == "/v1/agent/leave" && !expectation.isRefusal { return }
-            for step in row.before { perform(step) }
+            if row.path == "/v1/agent/leave" && !expectation.isRefusal {
+                return
+            }
+
+            for step in row.before {
+                perform(step)
+            }
+
             let answer = send(row.method, row.path, secret, row.body)
             if let problem = expectation.problem(with: answer) {
                 problems.append("\(row.method) \(row.path) by \(who), default \(defaultPolicy): \(problem)")
             }
         }
+
         expect("an unknown token", ACLBearer.unknownSecret, .ofUnknownToken(row))
         expect("nobody", "", .of(row, .anonymous, accessor: nil, defaultPolicy))
+
         for token in tokens {
-            expect(token.bearer.name, token.secret, .of(row, token.bearer, accessor: token.accessor, defaultPolicy))
+            expect(
+                token.bearer.name,
+                token.secret,
+                .of(row, token.bearer, accessor: token.accessor, defaultPolicy)
+            )
         }
+
         return problems
     }
 
@@ -80,9 +110,20 @@ final class ACLMatrix {
         saved[name] = (try? JSONParser.parse(answer.body))?.at(pointer)?.text ?? "unsaved"
     }
 
-    private func send(_ method: String, _ path: String, _ secret: String, _ body: String = "") -> Response {
+    private func send(
+        _ method: String,
+        _ path: String,
+        _ secret: String,
+        _ body: String = ""
+    ) -> Response {
         let headers = secret.isEmpty ? [] : [("X-Consul-Token", secret)]
-        let id = world.submit(method, saved.fill(path), headers: headers, body: Array(saved.fill(body).utf8))
+        let id = world.submit(
+            method,
+            saved.fill(path),
+            headers: headers,
+            body: Array(saved.fill(body).utf8)
+        )
+
         let answer = world.answer(to: id, within: .seconds(30))?.0
         world.hangUp(id)
         guard let answer else { return Response(status: HTTPStatus(504)) }
@@ -98,11 +139,20 @@ extension Route {
 extension ACLStep {
     /// A node with a service and its check.
     static let instance = ACLStep(
-        "PUT", "/v1/catalog/register",
+        "PUT",
+        "/v1/catalog/register",
         #"""
         {"Node": "n1", "Address": "10.0.0.1", "Service": {"Service": "web", "Port": 80},
          "Check": {"Name": "c", "Status": "passing", "ServiceID": "web"}}
-        """#)
+        """#
+    )
+
     static let pair = ACLStep("PUT", "/v1/kv/a", "1")
-    static let session = ACLStep("PUT", "/v1/session/create", #"{"Node": "node1", "Checks": []}"#, saving: ("s", "/ID"))
+
+    static let session = ACLStep(
+        "PUT",
+        "/v1/session/create",
+        #"{"Node": "node1", "Checks": []}"#,
+        saving: ("s", "/ID")
+    )
 }

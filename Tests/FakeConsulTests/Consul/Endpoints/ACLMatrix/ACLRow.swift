@@ -16,11 +16,21 @@ struct ACLRow: Sendable {
     var nobody: (status: Int, text: String)?
 
     init(
-        _ method: String, _ path: String, _ rule: ACLRowRule, body: String = "", status: Int = 200,
-        before: [ACLStep] = [], unknown: (Int, String)? = nil, nobody: (Int, String)? = nil
+        _ method: String,
+        _ path: String,
+        _ rule: ACLRowRule,
+        body: String = "",
+        status: Int = 200,
+        before: [ACLStep] = [],
+        unknown: (Int, String)? = nil,
+        nobody: (Int, String)? = nil
     ) {
-        (self.method, self.path, self.rule) = (method, path, rule)
-        (self.body, self.status, self.before) = (body, status, before)
+        self.method = method
+        self.path = path
+        self.rule = rule
+        self.body = body
+        self.status = status
+        self.before = before
         self.unknown = unknown.map { (status: $0.0, text: $0.1) }
         self.nobody = nobody.map { (status: $0.0, text: $0.1) }
     }
@@ -35,7 +45,9 @@ struct ACLStep: Sendable {
     var saves: (name: String, pointer: String)?
 
     init(_ method: String, _ path: String, _ body: String = "", saving: (String, String)? = nil) {
-        (self.method, self.path, self.body) = (method, path, body)
+        self.method = method
+        self.path = path
+        self.body = body
         saves = saving.map { (name: $0.0, pointer: $0.1) }
     }
 }
@@ -65,9 +77,13 @@ enum ACLRowRule: Sendable {
     /// The same of a single thing, which without the permission is not there at all.
     case finds(String, String, complete: [String])
 
-    static func needs(_ permission: String, _ name: String = "") -> ACLRowRule { .needs([ACLNeed(permission, name)]) }
+    static func needs(_ permission: String, _ name: String = "") -> ACLRowRule {
+        .needs([ACLNeed(permission, name)])
+    }
 
-    static func needsSilently(_ permission: String) -> ACLRowRule { .needsSilently([ACLNeed(permission, "")]) }
+    static func needsSilently(_ permission: String) -> ACLRowRule {
+        .needsSilently([ACLNeed(permission, "")])
+    }
 
     static func shows(_ text: String, _ permissions: String..., hiddenStatus: Int = 200) -> ACLRowRule {
         .shows(text, permissions, complete: permissions, hiddenStatus: hiddenStatus)
@@ -84,7 +100,10 @@ struct ACLNeed: Sendable {
     let permission: String
     let name: String
 
-    init(_ permission: String, _ name: String = "") { (self.permission, self.name) = (permission, name) }
+    init(_ permission: String, _ name: String = "") {
+        self.permission = permission
+        self.name = name
+    }
 
     /// What follows the bearer in a refusal.
     var words: String { "lacks permission '\(permission)'" + (name.isEmpty ? "" : " on \"\(name)\"") }

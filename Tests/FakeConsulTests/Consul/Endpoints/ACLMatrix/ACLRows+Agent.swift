@@ -5,13 +5,19 @@ extension ACLRow {
     /// Go's profiler takes any method.
     static let profiler = ["heap", "cmdline", "profile", "symbol", "trace"].flatMap { name in
         ["GET", "PUT", "DELETE"].map { method in
-            ACLRow(method, "/debug/pprof/\(name)", .needsWithoutWords("operator:read"), unknown: (403, ""))
+            ACLRow(
+                method,
+                "/debug/pprof/\(name)",
+                .needsWithoutWords("operator:read"),
+                unknown: (403, "")
+            )
         }
     }
 
     static let agent: [ACLRow] = [
         ACLRow("GET", "/v1/agent/self", .needs("agent:read", "node1")),
-        ACLRow("GET", "/v1/agent/host", .needs("operator:read")), ACLRow("GET", "/v1/agent/version", .open),
+        ACLRow("GET", "/v1/agent/host", .needs("operator:read")),
+        ACLRow("GET", "/v1/agent/version", .open),
         ACLRow("GET", "/v1/agent/metrics", .needs("agent:read", "node1")),
         ACLRow("GET", "/v1/agent/metrics/stream", .needs("agent:read", "node1")),
         ACLRow("GET", "/v1/agent/monitor", .needs("agent:read", "node1")),
@@ -36,20 +42,34 @@ extension ACLRow {
         ACLRow("GET", "/v1/agent/health/service/id/none", .known, status: 404),
         ACLRow("GET", "/v1/agent/health/service/name/svc", .needs("service:read", "svc"), status: 503),
         ACLRow("GET", "/v1/agent/health/service/name/none", .needs("service:read", "none"), status: 404),
-        ACLRow("PUT", "/v1/agent/service/register", .needs("service:write", "x"), body: #"{"Name": "x"}"#),
         ACLRow(
-            "PUT", "/v1/agent/service/register",
-            .needs([ACLNeed("service:write", "y"), ACLNeed("service:write", "x")]), body: #"{"ID": "x", "Name": "y"}"#,
-            before: [ACLStep("PUT", "/v1/agent/service/register", #"{"Name": "x"}"#)]),
+            "PUT",
+            "/v1/agent/service/register",
+            .needs("service:write", "x"),
+            body: #"{"Name": "x"}"#
+        ),
         ACLRow(
-            "PUT", "/v1/agent/service/register",
+            "PUT",
+            "/v1/agent/service/register",
+            .needs([ACLNeed("service:write", "y"), ACLNeed("service:write", "x")]),
+            body: #"{"ID": "x", "Name": "y"}"#,
+            before: [ACLStep("PUT", "/v1/agent/service/register", #"{"Name": "x"}"#)]
+        ),
+        ACLRow(
+            "PUT",
+            "/v1/agent/service/register",
             .needs([ACLNeed("service:write", "p"), ACLNeed("service:write", "d")]),
             body: #"""
                 {"Name": "p", "Kind": "connect-proxy", "Port": 1, "Proxy": {"DestinationServiceName": "d"}}
-                """#), ACLRow("PUT", "/v1/agent/service/register", .open, body: "{}", status: 400),
+                """#
+        ),
+        ACLRow("PUT", "/v1/agent/service/register", .open, body: "{}", status: 400),
         ACLRow(
-            "PUT", "/v1/agent/service/deregister/gone", .needs("service:write", "gone"),
-            before: [ACLStep("PUT", "/v1/agent/service/register", #"{"Name": "gone"}"#)]),
+            "PUT",
+            "/v1/agent/service/deregister/gone",
+            .needs("service:write", "gone"),
+            before: [ACLStep("PUT", "/v1/agent/service/register", #"{"Name": "gone"}"#)]
+        ),
         ACLRow("PUT", "/v1/agent/service/deregister/none", .known, status: 404),
         ACLRow("PUT", "/v1/agent/service/maintenance/svc1?enable=false", .needs("service:write", "svc")),
         ACLRow("PUT", "/v1/agent/service/maintenance/none?enable=true", .known, status: 404),
@@ -57,41 +77,77 @@ extension ACLRow {
 
     static let agentChecks: [ACLRow] = [
         ACLRow(
-            "GET", "/v1/agent/checks",
-            .shows("service:svc1", ["service:read"], complete: ["service:read", "node:read"], hiddenStatus: 200)),
+            "GET",
+            "/v1/agent/checks",
+            .shows(
+                "service:svc1",
+                ["service:read"],
+                complete: ["service:read", "node:read"],
+                hiddenStatus: 200
+            )
+        ),
         ACLRow(
-            "GET", "/v1/agent/checks",
-            .shows("nodecheck", ["node:read"], complete: ["service:read", "node:read"], hiddenStatus: 200)),
+            "GET",
+            "/v1/agent/checks",
+            .shows("nodecheck", ["node:read"], complete: ["service:read", "node:read"], hiddenStatus: 200)
+        ),
         ACLRow(
-            "PUT", "/v1/agent/check/register", .needs("node:write", "node1"), body: #"{"Name": "x", "TTL": "1h"}"#,
-            before: [ACLStep("PUT", "/v1/agent/check/deregister/x")]),
+            "PUT",
+            "/v1/agent/check/register",
+            .needs("node:write", "node1"),
+            body: #"{"Name": "x", "TTL": "1h"}"#,
+            before: [ACLStep("PUT", "/v1/agent/check/deregister/x")]
+        ),
         ACLRow(
-            "PUT", "/v1/agent/check/register", .needs("service:write", "svc"),
-            body: #"{"Name": "z", "TTL": "1h", "ServiceID": "svc1"}"#),
+            "PUT",
+            "/v1/agent/check/register",
+            .needs("service:write", "svc"),
+            body: #"{"Name": "z", "TTL": "1h", "ServiceID": "svc1"}"#
+        ),
         ACLRow(
-            "PUT", "/v1/agent/check/register", .known, body: #"{"Name": "z", "TTL": "1h", "ServiceID": "none"}"#,
-            status: 404), ACLRow("PUT", "/v1/agent/check/pass/nodecheck", .needs("node:write", "node1")),
+            "PUT",
+            "/v1/agent/check/register",
+            .known,
+            body: #"{"Name": "z", "TTL": "1h", "ServiceID": "none"}"#,
+            status: 404
+        ),
+        ACLRow("PUT", "/v1/agent/check/pass/nodecheck", .needs("node:write", "node1")),
         ACLRow("PUT", "/v1/agent/check/pass/none", .known, status: 404),
         ACLRow("PUT", "/v1/agent/check/warn/nodecheck", .needs("node:write", "node1")),
         ACLRow("PUT", "/v1/agent/check/fail/nodecheck", .needs("node:write", "node1")),
         ACLRow("PUT", "/v1/agent/check/fail/service:svc1", .needs("service:write", "svc")),
         ACLRow(
-            "PUT", "/v1/agent/check/update/nodecheck", .needs("node:write", "node1"), body: #"{"Status": "passing"}"#),
+            "PUT",
+            "/v1/agent/check/update/nodecheck",
+            .needs("node:write", "node1"),
+            body: #"{"Status": "passing"}"#
+        ),
         ACLRow(
-            "PUT", "/v1/agent/check/deregister/gone", .needs("node:write", "node1"),
-            before: [ACLStep("PUT", "/v1/agent/check/register", #"{"Name": "gone", "TTL": "1h"}"#)]),
+            "PUT",
+            "/v1/agent/check/deregister/gone",
+            .needs("node:write", "node1"),
+            before: [ACLStep("PUT", "/v1/agent/check/register", #"{"Name": "gone", "TTL": "1h"}"#)]
+        ),
     ]
 
     static let agentConnect: [ACLRow] = [
         ACLRow("GET", "/v1/agent/connect/ca/roots", .open),
         // Who has the agent fetch a leaf must be able to write the service; what it holds then, it gives to all.
         ACLRow(
-            "GET", "/v1/agent/connect/ca/leaf/web", .open, before: [ACLStep("GET", "/v1/agent/connect/ca/leaf/web")]),
+            "GET",
+            "/v1/agent/connect/ca/leaf/web",
+            .open,
+            before: [ACLStep("GET", "/v1/agent/connect/ca/leaf/web")]
+        ),
         ACLRow(
-            "POST", "/v1/agent/connect/authorize", .needs("service:write", "web"),
+            "POST",
+            "/v1/agent/connect/authorize",
+            .needs("service:write", "web"),
             body: #"""
                 {"Target": "web", "ClientCertSerial": "1", "ClientCertURI":
                  "spiffe://11111111-2222-3333-4444-555555555555.consul/ns/default/dc/dc1/svc/db"}
-                """#, status: 0),
+                """#,
+            status: 0
+        ),
     ]
 }

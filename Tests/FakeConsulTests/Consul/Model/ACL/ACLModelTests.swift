@@ -11,14 +11,16 @@ struct ACLModelTests {
         expectEqual(
             policy.id,
             "0a6e6f646520226e3122207b0a09706f6c696379203d20227772697465220a7d0a736572766963655f7072656669"
-                + "78202222207b0a09706f6c696379203d202272656164220a7d6c62272e07bb014262b821756295c58d")
+                + "78202222207b0a09706f6c696379203d202272656164220a7d6c62272e07bb014262b821756295c58d"
+        )
         expectEqual(policy.name, "synthetic-policy-" + policy.id)
         expectEqual(policy.datacenters, ["dc1"])
     }
 
     @Test func serviceIdentities_areMerged_byName() {
         let merged = ACLServiceIdentity.deduplicated([
-            ACLServiceIdentity(serviceName: "a", datacenters: ["dc2"]), ACLServiceIdentity(serviceName: "b"),
+            ACLServiceIdentity(serviceName: "a", datacenters: ["dc2"]),
+            ACLServiceIdentity(serviceName: "b"),
             ACLServiceIdentity(serviceName: "a", datacenters: ["dc1", "dc2"]),
         ])
         expectEqual(merged.map(\.serviceName), ["a", "b"])
@@ -26,11 +28,15 @@ struct ACLModelTests {
     }
 
     @Test func builtinPolicies_areValid() throws {
-        for policy in ACLPolicy.builtin { _ = try ACLRules(parsing: policy.rules) }
+        for policy in ACLPolicy.builtin {
+            _ = try ACLRules(parsing: policy.rules)
+        }
     }
 
     @Test func decoding_refusesWhatConsulRefuses() {
-        #expect(throws: JSONError("json: unknown field \"Foo\"")) { try ACLToken(json: Array(#"{"Foo":1}"#.utf8)) }
+        #expect(throws: JSONError("json: unknown field \"Foo\"")) {
+            try ACLToken(json: Array(#"{"Foo":1}"#.utf8))
+        }
         #expect(throws: JSONError("time: invalid duration \"x\"")) {
             try ACLToken(json: Array(#"{"ExpirationTTL":"x"}"#.utf8))
         }

@@ -10,17 +10,27 @@ struct ACLNamesTests {
         do {
             try ACLNames.validatePolicy(name)
             return nil
-        } catch { return error.message }
+        } catch {
+            return error.message
+        }
     }
 
     @Test(arguments: ["a", "A-b_9", "team/app", "team/", String(repeating: "x", count: 128)])
-    func policyNames_mayHaveOneSlash(name: String) { expectNil(refusal(name)) }
+    func policyNames_mayHaveOneSlash(name: String) {
+        expectNil(refusal(name))
+    }
 
     @Test func policyNames_areRefused_inConsulsWords() {
         let tooLong = String(repeating: "x", count: 129)
-        expectEqual(refusal(tooLong), "Invalid Policy: invalid Name. Length must be greater than 0 and less than 128")
         expectEqual(
-            refusal("builtin/x"), "Invalid Policy: invalid Name. Names cannot be prefixed with '/' or 'builtin/'")
+            refusal(tooLong),
+            "Invalid Policy: invalid Name. Length must be greater than 0 and less than 128"
+        )
+        expectEqual(
+            refusal("builtin/x"),
+            "Invalid Policy: invalid Name. Names cannot be prefixed with '/' or 'builtin/'"
+        )
+
         for name in ["a/b/c", "a b", "ä"] {
             expectEqual(
                 refusal(name),
@@ -30,7 +40,9 @@ struct ACLNamesTests {
     }
 
     @Test func identities_beginAndEnd_withALetterOrDigit() {
-        for name in ["a", "web-1", "a_b"] { expect(ACLNames.isIdentity(name)) }
+        for name in ["a", "web-1", "a_b"] {
+            expect(ACLNames.isIdentity(name))
+        }
         for name in ["", "-a", "a-", "A", "a.b", String(repeating: "x", count: 257)] {
             expect(!ACLNames.isIdentity(name))
         }

@@ -10,7 +10,9 @@ struct ACLRulesTests {
         do {
             _ = try ACLRules(parsing: text, isStrict: isStrict)
             return nil
-        } catch { return error.message }
+        } catch {
+            return error.message
+        }
     }
 
     @Test func parsing_readsEverySection() throws {
@@ -25,7 +27,9 @@ struct ACLRulesTests {
     @Test func parsing_readsWhatHasNoName() throws {
         let text = ACLRules.Whole.allCases.map { "\($0.rawValue) = \"write\"" }.joined(separator: "\n")
         let rules = try ACLRules(parsing: text)
-        for whole in ACLRules.Whole.allCases { expectEqual(rules[whole], "write", "\(whole)") }
+        for whole in ACLRules.Whole.allCases {
+            expectEqual(rules[whole], "write", "\(whole)")
+        }
     }
 
     @Test func parsing_readsJSON() throws {
@@ -33,7 +37,8 @@ struct ACLRulesTests {
             parsing: """
                 {"acl":"read","service":{"web":{"policy":"write","intentions":"deny"}},
                 "key_prefix":{"":{"policy":"list"}}}
-                """)
+                """
+        )
         expectEqual(rules[.acl], "read")
         expectEqual(rules[.service], [ACLRules.Rule(name: "web", policy: "write", intentions: "deny")])
         expectEqual(rules[.keyPrefix], [ACLRules.Rule(name: "", policy: "list")])
@@ -45,8 +50,13 @@ struct ACLRulesTests {
     }
 
     @Test func parsing_refusesBrokenText_inConsulsWords() {
-        expectEqual(refusal("key {"), "Failed to parse ACL rules: At 1:7: object expected closing RBRACE got: EOF")
-        let (text, cause) = ("key \"a\" { policy = }", "Failed to parse ACL rules: At 1:")
+        expectEqual(
+            refusal("key {"),
+            "Failed to parse ACL rules: At 1:7: object expected closing RBRACE got: EOF"
+        )
+
+        let text = "key \"a\" { policy = }"
+        let cause = "Failed to parse ACL rules: At 1:"
         expectEqual(refusal(text), cause + "21: object expected closing RBRACE got: EOF")
         expectEqual(refusal(text, isStrict: true), cause + "20: Unknown token: 1:20 RBRACE }")
     }
@@ -59,13 +69,16 @@ struct ACLRulesTests {
         (
             "agent_prefix \"a\" { policy = \"list\" }",
             "Invalid agent_prefix policy: &acl.AgentRule{Node:\"a\", Policy:\"list\"}"
-        ), ("query \"a\" { }", "Invalid query policy: &acl.PreparedQueryRule{Prefix:\"a\", Policy:\"\"}"),
+        ),
+        ("query \"a\" { }", "Invalid query policy: &acl.PreparedQueryRule{Prefix:\"a\", Policy:\"\"}"),
         (
             "service \"a\" { policy = \"read\" intentions = \"x\" }",
             "Invalid service intentions policy: &acl.ServiceRule{Name:\"a\", Policy:\"read\", Intentions:\"x\", "
                 + "EnterpriseRule:acl.EnterpriseRule{}}"
-        ), ("operator = \"list\"", "Invalid operator policy: \"list\""),
-    ]) func parsing_refusesRulesWithoutSense_inConsulsWords(text: String, message: String) {
+        ),
+        ("operator = \"list\"", "Invalid operator policy: \"list\""),
+    ])
+    func parsing_refusesRulesWithoutSense_inConsulsWords(text: String, message: String) {
         expectEqual(refusal(text), message)
     }
 }

@@ -10,7 +10,9 @@ struct ACLUUIDTests {
         do {
             _ = try UUIDText.tableKey(text)
             return nil
-        } catch { return error.message }
+        } catch {
+            return error.message
+        }
     }
 
     @Test func ids_areFound_inEitherCase() throws {
@@ -21,10 +23,18 @@ struct ACLUUIDTests {
 
     @Test func others_areRefused_inTheWordsOfTheTables() {
         expectEqual(refusal("x"), "UUID must be 36 characters")
-        expectEqual(refusal("6a-253d2-1785-24fd-91c2-f8e78c745511"), "UUID should have maximum of 4 \"-\"; got 5")
-        expectEqual(refusal("6a1253d21785-24fd-91c2-f8e78c745511x"), "Input (without hyphens) must be even length")
         expectEqual(
-            refusal("6a1253d2-1785-24fd-91c2-f8e78c74551g"), "Invalid UUID: encoding/hex: invalid byte: U+0067 'g'")
+            refusal("6a-253d2-1785-24fd-91c2-f8e78c745511"),
+            "UUID should have maximum of 4 \"-\"; got 5"
+        )
+        expectEqual(
+            refusal("6a1253d21785-24fd-91c2-f8e78c745511x"),
+            "Input (without hyphens) must be even length"
+        )
+        expectEqual(
+            refusal("6a1253d2-1785-24fd-91c2-f8e78c74551g"),
+            "Invalid UUID: encoding/hex: invalid byte: U+0067 'g'"
+        )
     }
 
     @Test func reserved_areThoseOfConsulsOwn() {

@@ -9,8 +9,11 @@ struct BindNameTemplateTests {
     private let variables: StringMap = ["value.user": "Ann", "serviceaccount.name": "web"]
 
     @Test(arguments: [
-        ("plain $$x", "plain $$x"), ("a-${value.user}", "a-ann"), ("${ serviceaccount.name }-$${x}", "web-${x}"),
-    ]) func text_isFilledIn(text: String, filled: String) throws {
+        ("plain $$x", "plain $$x"),
+        ("a-${value.user}", "a-ann"),
+        ("${ serviceaccount.name }-$${x}", "web-${x}"),
+    ])
+    func text_isFilledIn(text: String, filled: String) throws {
         try expectEqual(BindNameTemplate.filled(text, with: variables), filled)
     }
 
@@ -18,7 +21,8 @@ struct BindNameTemplateTests {
         ("${none}", "1:3: unknown variable accessed: none"),
         ("${}", "parse error at 1:3: expected expression but found \"}\""),
         ("${value.user", "parse error at 1:13: expected \"}\" but found end of string"),
-    ]) func brokenText_isRefused(text: String, message: String) {
+    ])
+    func brokenText_isRefused(text: String, message: String) {
         #expect(throws: FormatError(message)) { try BindNameTemplate.filled(text, with: variables) }
     }
 }

@@ -56,7 +56,8 @@ struct CompiledACLRulesTests {
     @Test func intentions_followFromServiceRules() throws {
         let rules = try compiled(
             "service \"a\" { policy = \"write\" } service \"b\" { policy = \"deny\" } "
-                + "service_prefix \"c\" { policy = \"read\" intentions = \"write\" }")
+                + "service_prefix \"c\" { policy = \"read\" intentions = \"write\" }"
+        )
         expectEqual(rules.decision(.read, .intention("a")), .allow)
         expectEqual(rules.decision(.write, .intention("a")), .deny)
         expectEqual(rules.decision(.read, .intention("b")), .deny)
@@ -77,6 +78,7 @@ struct CompiledACLRulesTests {
         expectEqual(some.decision(.write, .anyService), .allow)
         expectEqual(some.decision(.read, .allServices), .undecided)
         expectEqual(some.decision(.read, .allNodes), .undecided)
+
         let most = try compiled("service_prefix \"\" { policy = \"read\" } service \"a\" { policy = \"deny\" }")
         expectEqual(most.decision(.read, .allServices), .deny)
         expectEqual(most.decision(.write, .anyService), .deny)

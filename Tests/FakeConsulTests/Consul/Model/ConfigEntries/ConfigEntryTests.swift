@@ -16,7 +16,9 @@ struct ConfigEntryTests {
             try entry.normalize()
             try entry.validate()
             return nil
-        } catch { return (error as? FormatError)?.message }
+        } catch {
+            return (error as? FormatError)?.message
+        }
     }
 
     @Test func newFieldsAndKinds_belongToTheirReleases() throws {
@@ -28,6 +30,7 @@ struct ConfigEntryTests {
         #expect(throws: FormatError("invalid config entry kind: file-system-certificate")) {
             try ConfigEntry.decode(certificate, .v1_16)
         }
+
         for document in [mesh, certificate] {
             var entry = try ConfigEntry.decode(document, .v1_22)
             try entry.normalize(.v1_22)
@@ -50,7 +53,8 @@ struct ConfigEntryTests {
             (
                 #"{"Kind":"exported-services","Name":"default","Services":[{"Name":"web","Consumers":[{"Peer":"cluster-02"}]}]}"#,
                 17_721_078_388_793_272_149
-            ), (#"{"Kind":"mesh","TransparentProxy":{"MeshDestinationsOnly":true}}"#, 17_359_442_936_272_260_158),
+            ),
+            (#"{"Kind":"mesh","TransparentProxy":{"MeshDestinationsOnly":true}}"#, 17_359_442_936_272_260_158),
             (#"{"Kind":"tcp-route","Name":"t","Services":[{"Name":"web"}]}"#, 3_593_154_529_891_915_351),
             (#"{"Kind":"http-route","Name":"h","Rules":[{"Services":[{"Name":"web"}]}]}"#, 13_836_310_586_006_051_744),
             (
@@ -65,8 +69,9 @@ struct ConfigEntryTests {
                 #"{"Kind":"service-splitter","Name":"web","Splits":[{"Weight":90},{"Weight":10,"Service":"admin"}]}"#,
                 18_007_190_139_770_994_154
             ),
-        ] as [(String, UInt64)]) func hash_isConsuls(json: String, hash: UInt64) throws
-    {
+        ] as [(String, UInt64)]
+    )
+    func hash_isConsuls(json: String, hash: UInt64) throws {
         var entry = try decode(json, .v1_16)
         try entry.normalize(.v1_16)
         expectEqual(entry.hash, hash)
@@ -111,11 +116,13 @@ struct ConfigEntryTests {
         (
             #"{"Kind":"service-defaults","Name":"a","Destination":{"Port":0}}"#,
             "2 errors occurred:\n\t* Destination must contain at least one valid address\n\t* Invalid Port number 0\n\n"
-        ), (#"{"Kind":"proxy-defaults","Name":"x"}"#, #"invalid name ("x"), only "global" is supported"#),
+        ),
+        (#"{"Kind":"proxy-defaults","Name":"x"}"#, #"invalid name ("x"), only "global" is supported"#),
         (
             #"{"Kind":"http-route","Name":"a","Rules":[{"Matches":[{"Method":"x"}]}]}"#,
             #"Rule[0], Match[0], Method contains an invalid method "X""#
-        ), (#"{"Kind":"api-gateway","Name":"a"}"#, "api gateway must have at least one listener"),
+        ),
+        (#"{"Kind":"api-gateway","Name":"a"}"#, "api gateway must have at least one listener"),
         (
             #"{"Kind":"jwt-provider","Name":"a","JSONWebKeySet":{"Remote":{"URI":"x"}}}"#,
             #"Remote JWKS URI is invalid: parse "x": invalid URI for request, uri: x"#
@@ -124,7 +131,8 @@ struct ConfigEntryTests {
             #"{"Kind":"exported-services","Name":"default","Services":[{"Name":"a"}]}"#,
             "Services[0]: must have at least one consumer"
         ),
-    ]) func rules_refuseInConsulsWords(json: String, refusal: String) throws {
+    ])
+    func rules_refuseInConsulsWords(json: String, refusal: String) throws {
         try expectEqual(self.refusal(of: json), refusal)
     }
 

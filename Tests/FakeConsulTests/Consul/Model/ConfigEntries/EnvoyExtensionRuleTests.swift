@@ -13,28 +13,39 @@ struct EnvoyExtensionRuleTests {
             {"Kind": "service-defaults", "Name": "web",
              "EnvoyExtensions": [{"Name": "builtin/\(name)", "Arguments": \(arguments)\(more)}]}
             """
+
         var entry = try ConfigEntry.decode(try JSONParser.parse(Array(json.utf8)))
         do {
             try entry.normalize()
             try entry.validate()
             return nil
-        } catch { return error.message }
+        } catch {
+            return error.message
+        }
     }
 
     @Test func lua_isChecked() throws {
         try expectNil(refusal(of: "lua", #"{"Listener": "outbound", "Script": "x"}"#))
         let gateway = #"{"Listener": "outbound", "Script": "x", "ProxyType": "api-gateway"}"#
-        try expectEqual(refusal(of: "lua", gateway)?.contains(#"unexpected ProxyType "api-gateway""#), true)
+        try expectEqual(
+            refusal(of: "lua", gateway)?.contains(#"unexpected ProxyType "api-gateway""#),
+            true
+        )
+
         let number =
             "error decoding extension arguments: decoding failed due to the following error(s):\n\n"
             + "'Script' expected type 'string', got unconvertible type 'float64'"
-        try expectEqual(refusal(of: "lua", #"{"Listener": "outbound", "Script": 5}"#)?.contains(number), true)
+        try expectEqual(
+            refusal(of: "lua", #"{"Listener": "outbound", "Script": 5}"#)?.contains(number),
+            true
+        )
     }
 
     @Test func wasm_isChecked() throws {
         func arguments(_ machine: String) -> String {
             #"{"Protocol": "http", "ListenerType": "inbound", "PluginConfig": {"VmConfig": \#(machine)}}"#
         }
+
         try expectNil(refusal(of: "wasm", arguments(#"{"Code": {"Local": {"Filename": "f"}}}"#)))
         let uri = #"{"Service": {"Name": "s"}, "URI": "http://s/f", "Timeout": "y"}"#
         let remote = arguments(#"{"Runtime": "x", "Code": {"Remote": {"HttpURI": \#(uri), "SHA256": "0"}}}"#)
@@ -47,30 +58,44 @@ struct EnvoyExtensionRuleTests {
     @Test func authorization_isChecked() throws {
         let local = #"{"Config": {"GrpcService": {"Target": {"URI": "localhost:9191"}}}}"#
         try expectNil(refusal(of: "ext-authz", local))
+
         let far = #"{"Config": {"HttpService": {"Target": {"URI": "example.com:80"}}, "StatusOnError": 499}}"#
         let text = try refusal(of: "ext-authz", far)
         expectEqual(text?.contains(#"failed to validate Config.HttpService: 1 error occurred:"#), true)
-        expectEqual(text?.contains(#"invalid host for Target.URI "example.com:80": expected "localhost","#), true)
+        expectEqual(
+            text?.contains(#"invalid host for Target.URI "example.com:80": expected "localhost","#),
+            true
+        )
         expectEqual(text?.contains("status code 499 is not supported by Envoy"), true)
     }
 
     @Test func properties_areChecked() throws {
-        func patch(_ members: String) -> String { #"{"Patches": [{\#(members)}]}"# }
+        func patch(_ members: String) -> String {
+            #"{"Patches": [{\#(members)}]}"#
+        }
+
         let cluster = #""ResourceFilter": {"ResourceType": "cluster", "TrafficDirection": "outbound"}"#
         let sound = patch(cluster + #", "Op": "add", "Path": "/respect_dns_ttl", "Value": true"#)
         try expectNil(refusal(of: "property-override", sound))
+
         for (members, words) in [
             (#""Op": "add""#, "invalid Patches[0]: field ResourceFilter is required"),
             (cluster, "field Op is required"),
             (cluster + #", "Op": "remove", "Path": "/a", "Value": 1"#, "field Value is not supported for remove"),
             (cluster + #", "Op": "remove", "Path": "/a//b""#, "empty field name in path"),
-        ] { try expectEqual(refusal(of: "property-override", patch(members))?.contains(words), true) }
+        ] {
+            try expectEqual(refusal(of: "property-override", patch(members))?.contains(words), true)
+        }
     }
 
     @Test func versions_areConstraints() throws {
         let lua = #"{"Listener": "inbound", "Script": "x"}"#
         try expectNil(refusal(of: "lua", lua, more: #", "EnvoyVersion": ">= 1.25.0, < 2""#))
+
         let refused = try refusal(of: "lua", lua, more: #", "ConsulVersion": "1.16,new""#)
-        expectEqual(refused?.contains("invalid EnvoyExtensions[0].ConsulVersion: Malformed constraint: new"), true)
+        expectEqual(
+            refused?.contains("invalid EnvoyExtensions[0].ConsulVersion: Malformed constraint: new"),
+            true
+        )
     }
 }

@@ -21,7 +21,8 @@ struct CAProviderSettingsTests {
 
     @Test func values_areReadLeniently() throws {
         let settings = try settings(
-            #"{"leafcertttl":"24h","CSRMaxPerSecond":"7.5","PrivateKeyBits":"384","RootCertTTL":315360000000000000}"#)
+            #"{"leafcertttl":"24h","CSRMaxPerSecond":"7.5","PrivateKeyBits":"384","RootCertTTL":315360000000000000}"#
+        )
         expectEqual(settings.leafCertTTL, .seconds(86_400))
         expectEqual(settings.csrMaxPerSecond, 7.5)
         expectEqual(settings.privateKeyBits, 384)
@@ -40,11 +41,13 @@ struct CAProviderSettingsTests {
             #"{"RootCertTTL":"1h"}"#,
             "root cert TTL is set and is not greater than intermediate cert ttl. root cert ttl: 1h0m0s, "
                 + "intermediate cert ttl: 8760h0m0s"
-        ), (#"{"PrivateKeyBits":100}"#, "EC key length must be one of (224, 256, 384, 521) bits"),
+        ),
+        (#"{"PrivateKeyBits":100}"#, "EC key length must be one of (224, 256, 384, 521) bits"),
         (#"{"PrivateKeyType":"rsa"}"#, "RSA key length must be 2048 or 4096 bits"),
         (#"{"PrivateKeyType":"dsa"}"#, "private key type must be either 'ec' or 'rsa'"),
         (#"{"RootCert":"x"}"#, "must provide a private key when providing a root cert"),
-    ]) func nonsense_isRefusedInConsulsWords(_ json: String, _ message: String) {
+    ])
+    func nonsense_isRefusedInConsulsWords(_ json: String, _ message: String) {
         #expect(throws: CryptoError(message)) { try settings(json) }
     }
 
@@ -52,9 +55,8 @@ struct CAProviderSettingsTests {
         #expect(throws: CryptoError.self) { try settings(#"{"LeafCertTTL":"soon"}"#) }
     }
 
-    @Test(arguments: [("ec", 224), ("ec", 256), ("ec", 384), ("ec", 521)]) func newKey_isOfTheKindAskedFor(
-        _ type: String, _ bits: Int
-    ) throws {
+    @Test(arguments: [("ec", 224), ("ec", 256), ("ec", 384), ("ec", 521)])
+    func newKey_isOfTheKindAskedFor(_ type: String, _ bits: Int) throws {
         var random = SeededRandom(seed: 3)
         let settings = try settings(#"{"PrivateKeyType":"\#(type)","PrivateKeyBits":\#(bits)}"#)
         let key = try settings.newPrivateKey(&random)

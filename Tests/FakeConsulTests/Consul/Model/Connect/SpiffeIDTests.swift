@@ -11,7 +11,13 @@ struct SpiffeIDTests {
     static let known: [(String, SpiffeID)] = [
         (
             "spiffe://\(host)/ns/default/dc/dc1/svc/web",
-            .service(host: host, partition: "default", namespace: "default", datacenter: "dc1", service: "web")
+            .service(
+                host: host,
+                partition: "default",
+                namespace: "default",
+                datacenter: "dc1",
+                service: "web"
+            )
         ),
         (
             "spiffe://\(host)/ap/p1/ns/n1/dc/dc1/svc/web",
@@ -20,12 +26,20 @@ struct SpiffeIDTests {
         (
             "spiffe://\(host)/agent/client/dc/dc1/id/node1",
             .agent(host: host, partition: "default", datacenter: "dc1", agent: "node1")
-        ), ("spiffe://\(host)/gateway/mesh/dc/dc1", .meshGateway(host: host, partition: "default", datacenter: "dc1")),
+        ),
+        ("spiffe://\(host)/gateway/mesh/dc/dc1", .meshGateway(host: host, partition: "default", datacenter: "dc1")),
         ("spiffe://\(host)/agent/server/dc/dc1", .server(host: host, datacenter: "dc1")),
-        ("spiffe://\(host)", .signing(clusterID: "11111111-2222-3333-4444-555555555555", domain: "consul")),
+        (
+            "spiffe://\(host)",
+            .signing(
+                clusterID: "11111111-2222-3333-4444-555555555555",
+                domain: "consul"
+            )
+        ),
     ]
 
-    @Test(arguments: known) func uri_isReadAndWritten(_ uri: String, _ id: SpiffeID) throws {
+    @Test(arguments: known)
+    func uri_isReadAndWritten(_ uri: String, _ id: SpiffeID) throws {
         try expectEqual(SpiffeID(uri: uri), id)
         expectEqual(id.uri, uri)
         expectEqual(id.host, Self.host)
@@ -44,7 +58,8 @@ struct SpiffeIDTests {
         ("spiffe://x", "SPIFFE ID is not in the expected format: spiffe://x"),
         ("spiffe:x", "SPIFFE ID is not in the expected format: spiffe:x"),
         ("spiffe://x/ns/%zz/dc/b/svc/c", "SPIFFE ID is not in the expected format: spiffe://x/ns/%zz/dc/b/svc/c"),
-    ]) func whatIsNone_isRefused(_ uri: String, _ message: String) {
+    ])
+    func whatIsNone_isRefused(_ uri: String, _ message: String) {
         #expect(throws: CryptoError(message)) { try SpiffeID(uri: uri) }
     }
 

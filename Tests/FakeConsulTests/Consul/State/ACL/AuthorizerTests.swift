@@ -14,14 +14,16 @@ struct AuthorizerTests {
         expectEqual(
             refusal.message,
             "Permission denied: token with AccessorID '6c7bdcb8-0a46-4c53-9f7f-0d9d0e0a5b11' "
-                + "lacks permission 'key:read' on \"a/b\"")
+                + "lacks permission 'key:read' on \"a/b\""
+        )
     }
 
     @Test func denial_namesNoResource_whereThereIsButOne() {
         expectEqual(
             holder.denial(.write, .operator).message,
             "Permission denied: token with AccessorID '6c7bdcb8-0a46-4c53-9f7f-0d9d0e0a5b11' "
-                + "lacks permission 'operator:write'")
+                + "lacks permission 'operator:write'"
+        )
     }
 
     @Test func denial_explainsTheAnonymousToken() {
@@ -29,7 +31,8 @@ struct AuthorizerTests {
         expectEqual(
             anonymous.denial(.read, .allServices).message,
             "Permission denied: anonymous token lacks permission 'service:read' on \"all services\". "
-                + "The anonymous token is used implicitly when a request does not specify a token.")
+                + "The anonymous token is used implicitly when a request does not specify a token."
+        )
     }
 }
 
@@ -43,7 +46,9 @@ extension AuthorizerTests {
     }
 
     @Test func rules_countBeforeTheFallback() throws {
-        let rules = CompiledACLRules([try ACLRules(parsing: "key \"a\" { policy = \"deny\" } acl = \"read\"")])
+        let rules = CompiledACLRules([
+            try ACLRules(parsing: "key \"a\" { policy = \"deny\" } acl = \"read\"")
+        ])
         let bearer = Authorizer(accessorID: "x", rules: rules, fallback: .allow)
         expect(!bearer.allows(.read, .key("a")))
         expect(bearer.allows(.read, .key("b")))

@@ -18,9 +18,17 @@ struct AuthorizerWritesTests {
         _ = store.apply(RegisterCommand(node: node, service: service, checks: [check]), index: 5)
     }
 
-    private func refusal(_ rules: String, _ vet: (Authorizer) throws(ConsulError) -> Void) throws -> String? {
+    private func refusal(
+        _ rules: String,
+        _ vet: (Authorizer) throws(ConsulError) -> Void
+    ) throws -> String? {
         let authorizer = try GuardedTests.bearer(rules)
-        do throws(ConsulError) { try vet(authorizer) } catch { return error.message }
+        do throws(ConsulError) {
+            try vet(authorizer)
+        } catch {
+            return error.message
+        }
+
         return nil
     }
 
@@ -34,14 +42,25 @@ struct AuthorizerWritesTests {
         let rules = #"service "web" { policy = "write" }"#
         let service = NodeService(id: "web1", name: "web")
         let command = RegisterCommand(node: known, service: service)
-        try expectNil(refusal(rules) { (a) throws(ConsulError) in try a.vet(command, against: store.catalog) })
+        try expectNil(
+            refusal(rules) { (a) throws(ConsulError) in
+                try a.vet(command, against: store.catalog)
+            }
+        )
+
         var moved = command
         moved.node.address = "10.0.0.2"
         try expectEqual(
             refusal(rules) { (a) throws(ConsulError) in try a.vet(moved, against: store.catalog) },
-            lacks("node:write", "n1"))
+            lacks("node:write", "n1")
+        )
+
         moved.skipNodeUpdate = true
-        try expectNil(refusal(rules) { (a) throws(ConsulError) in try a.vet(moved, against: store.catalog) })
+        try expectNil(
+            refusal(rules) { (a) throws(ConsulError) in
+                try a.vet(moved, against: store.catalog)
+            }
+        )
     }
 
     @Test func service_underAnothersID_isDeniedWithoutAWordMore() throws {
@@ -57,17 +76,22 @@ struct AuthorizerWritesTests {
         var command = RegisterCommand(node: known, checks: [check])
         try expectEqual(
             refusal("") { (a) throws(ConsulError) in try a.vet(command, against: store.catalog) },
-            lacks("node:write", "n1"))
+            lacks("node:write", "n1")
+        )
+
         check.serviceID = "web1"
         command.checks = [check]
         try expectEqual(
             refusal("") { (a) throws(ConsulError) in try a.vet(command, against: store.catalog) },
-            lacks("service:write", "web"))
+            lacks("service:write", "web")
+        )
+
         check.serviceID = "none"
         command.checks = [check]
         try expectEqual(
             refusal("") { (a) throws(ConsulError) in try a.vet(command, against: store.catalog) },
-            "Unknown service ID 'none' for check ID 'c2'")
+            "Unknown service ID 'none' for check ID 'c2'"
+        )
     }
 
     @Test func deregistration_ofWhatIsNotThere_isAnErrorForWhoMayNotWriteTheNode() throws {
@@ -75,12 +99,19 @@ struct AuthorizerWritesTests {
         let check = DeregisterCommand(node: "n1", checkID: "none")
         try expectEqual(
             refusal("") { (a) throws(ConsulError) in try a.vet(service, against: store.catalog) },
-            "Unknown service ID 'none'")
+            "Unknown service ID 'none'"
+        )
         try expectEqual(
             refusal("") { (a) throws(ConsulError) in try a.vet(check, against: store.catalog) },
-            "Unknown check ID 'none'")
+            "Unknown check ID 'none'"
+        )
+
         let rules = #"node "n1" { policy = "write" }"#
-        try expectNil(refusal(rules) { (a) throws(ConsulError) in try a.vet(service, against: store.catalog) })
+        try expectNil(
+            refusal(rules) { (a) throws(ConsulError) in
+                try a.vet(service, against: store.catalog)
+            }
+        )
     }
 
     @Test func consulService_needsNoPermissionOfItsOwn() throws {

@@ -8,7 +8,10 @@ import Testing
 struct GuardedTests {
     static func bearer(_ rules: String, default policy: String = "deny") throws -> Authorizer {
         Authorizer(
-            accessorID: "a", rules: CompiledACLRules([try ACLRules(parsing: rules)]), fallback: .init(policy: policy))
+            accessorID: "a",
+            rules: CompiledACLRules([try ACLRules(parsing: rules)]),
+            fallback: .init(policy: policy)
+        )
     }
 
     @Test func check_isSeen_byWhoMayReadItsNodeAndItsService() throws {
@@ -16,6 +19,7 @@ struct GuardedTests {
         let both = try Self.bearer(#"node "n" { policy = "read" } service "s" { policy = "read" }"#)
         let node = try Self.bearer(#"node "n" { policy = "read" }"#)
         expect(check.isVisible(to: node))
+
         check.serviceName = "s"
         expect(!check.isVisible(to: node))
         expect(check.isVisible(to: both))
@@ -26,6 +30,7 @@ struct GuardedTests {
         let some = try Self.bearer(#"node "a" { policy = "read" }"#).visible(nodes)
         expectEqual(some.elements.map(\.name), ["a"])
         expect(some.hidesSome)
+
         let all = try Self.bearer(#"node_prefix "" { policy = "read" }"#).visible(nodes)
         expectEqual(all.elements.count, 2)
         expect(!all.hidesSome)

@@ -14,9 +14,12 @@ struct ConfigEntryRecordsTests {
         return entry
     }
 
-    private static func bytes(_ entry: ConfigEntry) -> [UInt8] { return entry.binaryForm }
+    private static func bytes(_ entry: ConfigEntry) -> [UInt8] {
+        return entry.binaryForm
+    }
 
-    @Test(arguments: ConfigKind.allCases) func everyField_roundTrips(_ kind: ConfigKind) throws {
+    @Test(arguments: ConfigKind.allCases)
+    func everyField_roundTrips(_ kind: ConfigKind) throws {
         let entry = Self.entry(kind)
         var writer = MessagePackWriter()
         writer.value(entry.record)
@@ -27,37 +30,45 @@ struct ConfigEntryRecordsTests {
         expectEqual(Self.bytes(back), Self.bytes(entry))
     }
 
-    @Test(arguments: ConfigKind.allCases) func emptyEntry_roundTrips(_ kind: ConfigKind) throws {
+    @Test(arguments: ConfigKind.allCases)
+    func emptyEntry_roundTrips(_ kind: ConfigKind) throws {
         let entry = ConfigEntry(kind, name: "n")
         try expectEqual(ConfigEntry(record: entry.record).body, entry.body)
     }
 
     /// The kind, then the request that would write the entry, as bytes; `proxy-defaults` has a form of its own besides.
-    @Test(arguments: ConfigKind.allCases) func record_isAsConsulReadsIt(_ kind: ConfigKind) throws {
+    @Test(arguments: ConfigKind.allCases)
+    func record_isAsConsulReadsIt(_ kind: ConfigKind) throws {
         guard case .bytes(let bytes) = Self.entry(kind).record else {
             Issue.record("no bytes")
             return
         }
+
         var reader = MessagePackReader(bytes)
         try expectEqual(reader.value(), .text(kind.rawValue))
+
         let request = try reader.value()
         expect(reader.isAtEnd)
         expectEqual(request["Op"], .text(""))
         expectEqual(request["Datacenter"], .text(""))
         expectEqual(request["Token"], .text(""))
+
         var entry = try require(request["Entry"])
         if case .bytes(let inner) = entry {
             expectEqual(kind, .proxyDefaults)
             var reader = MessagePackReader(inner)
             entry = try reader.value()
         }
+
         expectEqual(entry["ModifyIndex"], .uint(70_000))
         expectEqual(entry["CreateIndex"], .uint(3))
         expectEqual(entry["Hash"], .uint(.max - 1))
+
         guard case .map(let members) = entry else {
             Issue.record("no struct")
             return
         }
+
         let names = kind.schema.fields.map(\.name).filter { $0 != "EnterpriseMeta" }
         expectEqual(Set(members.map(\.name)), Set(names + ["Hash", "CreateIndex", "ModifyIndex"]))
     }
@@ -67,6 +78,7 @@ struct ConfigEntryRecordsTests {
         var entry = ConfigEntry(.boundAPIGateway, name: "gw")
         entry.body["Services"] = .map(["web": .list([])])
         guard case .bytes(let bytes) = entry.record else { return }
+
         var reader = MessagePackReader(bytes)
         _ = try reader.value()
         let services = try reader.value()["Entry"]?["Services"]
@@ -80,7 +92,9 @@ struct ConfigEntryRecordsTests {
         do throws(FormatError) {
             _ = try ConfigEntry(record: record)
             Issue.record("an entry of an unknown kind was taken")
-        } catch { expectEqual(error.message, "invalid config entry kind: bogus") }
+        } catch {
+            expectEqual(error.message, "invalid config entry kind: bogus")
+        }
     }
 }
 
@@ -94,21 +108,37 @@ extension ConfigSchema {
 extension ConfigType {
     fileprivate func sample(_ number: Int) -> ConfigValue {
         switch self {
-        case .bool: .bool(true)
-        case .string: .text("text \(number) é")
-        case .int: .int(-Int64(number))
-        case .uint: .uint(UInt64(number) + 200)
-        case .float: .float(Float(number) + 0.5)
-        case .duration: .int(1_500_000_000 + Int64(number))
-        case .time: .int(1_764_000_000_000_000_007)
-        case .bytes: .bytes([0, 0xff, UInt8(truncatingIfNeeded: number)])
-        case .list(let type): .list([type.sample(number), type.sample(number + 1)])
+        case .bool:
+            .bool(true)
+        case .string:
+            .text("text \(number) é")
+        case .int:
+            .int(-Int64(number))
+        case .uint:
+            .uint(UInt64(number) + 200)
+        case .float:
+            .float(Float(number) + 0.5)
+        case .duration:
+            .int(1_500_000_000 + Int64(number))
+        case .time:
+            .int(1_764_000_000_000_000_007)
+        case .bytes:
+            .bytes([0, 0xff, UInt8(truncatingIfNeeded: number)])
+        case .list(let type):
+            .list([type.sample(number), type.sample(number + 1)])
         case .map(let type), .mapByService(let type):
             .map(SortedMap([(key: "a", value: type.sample(number)), (key: "b", value: type.sample(2))]))
         case .opaque:
-            .opaque(.object([(name: "n", value: .number("1.5")), (name: "l", value: .array([.null, .bool(true)]))]))
-        case .structure(let schema): .record(schema.sample)
-        case .pointer(let type): type.sample(number)
+            .opaque(
+                .object([
+                    (name: "n", value: .number("1.5")),
+                    (name: "l", value: .array([.null, .bool(true)])),
+                ])
+            )
+        case .structure(let schema):
+            .record(schema.sample)
+        case .pointer(let type):
+            type.sample(number)
         }
     }
 }

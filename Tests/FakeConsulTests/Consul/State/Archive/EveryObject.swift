@@ -32,7 +32,9 @@ struct EveryObject {
     }
 
     var store: StateStore {
-        guard let server = world.world.cluster.agents[0].server else { preconditionFailure("the agent is a server") }
+        guard let server = world.world.cluster.agents[0].server else {
+            preconditionFailure("the agent is a server")
+        }
         return server.store
     }
 
@@ -46,9 +48,15 @@ struct EveryObject {
 
     // MARK: Writing
 
-    @discardableResult private func put(_ path: String, _ body: String = "", method: String = "PUT") throws -> JSONValue
-    {
-        let answer = world.send(method, path, headers: [("X-Consul-Token", Self.secret)], body: Array(body.utf8))
+    @discardableResult
+    private func put(_ path: String, _ body: String = "", method: String = "PUT") throws -> JSONValue {
+        let answer = world.send(
+            method,
+            path,
+            headers: [("X-Consul-Token", Self.secret)],
+            body: Array(body.utf8)
+        )
+
         let text = answer.text
         try require(answer.status == .ok, "\(path) \(body): \(text)")
         return JSONValue.reading(answer.body) ?? .null
@@ -67,16 +75,22 @@ struct EveryObject {
         let onNode = #"{"CheckID":"c2","Name":"node","Status":"passing","Definition":\#(definition)}"#
         let web = #""ID":"web-1","Service":"web","Port":80,"Tags":["a","b"],"Meta":{"v":"1"},"EnableTagOverride":true"#
         let place = #""Address":"10.0.0.2","TaggedAddresses":{"lan":{"Address":"10.0.0.2","Port":81}}"#
-        try register("{\(web),\(place),\"Weights\":{\"Passing\":5,\"Warning\":2}}", checks: "[\(check),\(onNode)]")
+        try register(
+            "{\(web),\(place),\"Weights\":{\"Passing\":5,\"Warning\":2}}",
+            checks: "[\(check),\(onNode)]"
+        )
+
         try register(#"{"Service":"db","Port":5432,"SocketPath":"/s"}"#)
         try register(#"{"Service":"speaker","Port":1,"Connect":{"Native":true}}"#)
         try register(#"{"Service":"gone","Port":2,"Connect":{"Native":true}}"#)
         let upstream = #"{"DestinationName":"db","LocalBindPort":9001,"Config":{"n":1.5,"list":[true,null,"x"]}}"#
         let proxy = #"{"DestinationServiceName":"web","Config":{"protocol":"http"},"Upstreams":[\#(upstream)]}"#
         try register(#"{"Kind":"connect-proxy","Service":"web-proxy","Port":2000,"Proxy":\#(proxy)}"#)
+
         for kind in ["mesh-gateway", "terminating-gateway", "ingress-gateway", "api-gateway"] {
             try register(#"{"Kind":"\#(kind)","Service":"\#(kind)","Port":8443}"#)
         }
+
         try put("/v1/catalog/deregister", #"{"Node":"n1","ServiceID":"gone"}"#)
         try put("/v1/internal/service-virtual-ip", #"{"Service":"speaker","ManualVIPs":["10.0.0.9"]}"#)
         let coordinate = #"{"Vec":[0.1,0,0,0,0,0,0,0],"Error":1.5,"Adjustment":0.2,"Height":1e-5}"#
@@ -84,9 +98,16 @@ struct EveryObject {
     }
 
     private func writeEntries() throws {
-        for entry in Self.entries { try put("/v1/config", entry) }
+        for entry in Self.entries {
+            try put("/v1/config", entry)
+        }
+
         try put(
-            "/v1/connect/intentions", #"{"SourceName":"web","DestinationName":"db","Action":"deny"}"#, method: "POST")
+            "/v1/connect/intentions",
+            #"{"SourceName":"web","DestinationName":"db","Action":"deny"}"#,
+            method: "POST"
+        )
+
         try put("/v1/connect/intentions/exact?source=web&destination=speaker", #"{"Action":"allow"}"#)
         var group = ConfigEntry(.samenessGroup, name: "sg")
         group.indexes = RaftIndexes(create: store.appliedIndex, modify: store.appliedIndex)
@@ -115,7 +136,10 @@ struct EveryObject {
 
     private func writeKeys() throws {
         let session = try put(
-            "/v1/session/create", #"{"Name":"s","TTL":"86400s","Behavior":"delete","LockDelay":"3s"}"#)
+            "/v1/session/create",
+            #"{"Name":"s","TTL":"86400s","Behavior":"delete","LockDelay":"3s"}"#
+        )
+
         let id = session["ID"]?.text ?? ""
         try put("/v1/kv/lock?acquire=\(id)&flags=18446744073709551615", "held")
         try put("/v1/kv/empty")
@@ -125,17 +149,29 @@ struct EveryObject {
     }
 
     private func writeAccess() throws {
-        let policy = try put("/v1/acl/policy", #"{"Name":"p","Rules":"node_prefix \"\" { policy = \"read\" }"}"#)
+        let policy = try put(
+            "/v1/acl/policy",
+            #"{"Name":"p","Rules":"node_prefix \"\" { policy = \"read\" }"}"#
+        )
+
         let link = #"[{"ID":"\#(policy["ID"]?.text ?? "")"}]"#
         let identity = #""ServiceIdentities":[{"ServiceName":"web","Datacenters":["dc1"]}]"#
         let onNode = #""NodeIdentities":[{"NodeName":"n1","Datacenter":"dc1"}]"#
         try put("/v1/acl/role", "{\"Name\":\"r\",\"Policies\":\(link),\(identity),\(onNode)}")
-        try put("/v1/acl/token", "{\"Policies\":\(link),\"Roles\":[{\"Name\":\"r\"}],\(identity),\(onNode)}")
+        try put(
+            "/v1/acl/token",
+            "{\"Policies\":\(link),\"Roles\":[{\"Name\":\"r\"}],\(identity),\(onNode)}"
+        )
+
         try put("/v1/acl/token", #"{"Description":"l","Local":true}"#)
         try put("/v1/acl/token", #"{"Description":"d","ExpirationTTL":"20h"}"#)
         let keys = TokenSigner().publicKeyJSON
         let config = #"{"BoundIssuer":"tests","ClaimMappings":{"sub":"user"},"JWTValidationPubKeys":[\#(keys)]}"#
-        try put("/v1/acl/auth-method", #"{"Name":"jwt","Type":"jwt","MaxTokenTTL":"1h","Config":\#(config)}"#)
+        try put(
+            "/v1/acl/auth-method",
+            #"{"Name":"jwt","Type":"jwt","MaxTokenTTL":"1h","Config":\#(config)}"#
+        )
+
         let bound = #""BindType":"service","BindName":"s-${value.user}","Selector":"value.user==\"a\"""#
         try put("/v1/acl/binding-rule", "{\"AuthMethod\":\"jwt\",\(bound)}")
     }
@@ -146,7 +182,11 @@ struct EveryObject {
         let template = #"{"Type":"name_prefix_match","Regexp":"^t-(.*)$","RemoveEmptyTags":true}"#
         let body = #"{"Name":"t-","Template":\#(template),"Service":{"Service":"${match(1)}"}}"#
         try put("/v1/query", body, method: "POST")
-        try put("/v1/operator/autopilot/configuration", #"{"CleanupDeadServers":false,"MaxTrailingLogs":99}"#)
+        try put(
+            "/v1/operator/autopilot/configuration",
+            #"{"CleanupDeadServers":false,"MaxTrailingLogs":99}"#
+        )
+
         let config = #"{"LeafCertTTL":"96h","IntermediateCertTTL":"8760h","PrivateKeyBits":384}"#
         try put("/v1/connect/ca/configuration", #"{"Provider":"consul","Config":\#(config)}"#)
         try put("/v1/peering/token", #"{"PeerName":"other","Meta":{"a":"b"}}"#, method: "POST")
@@ -164,7 +204,9 @@ struct EveryObject {
             var service = NodeService(id: "shop-1", name: "shop")
             var check = HealthCheck(node: "far", id: "c")
             check.serviceID = "shop-1"
-            (node.peerName, service.peerName, check.peerName) = ("other", "other", "other")
+            node.peerName = "other"
+            service.peerName = "other"
+            check.peerName = "other"
             catalog.importNode(node, index: index)
             catalog.importService(service, onNode: "far", index: index)
             catalog.importCheck(check, index: index)

@@ -17,12 +17,17 @@ struct PeeringRecordsTests {
         peering.peerServerAddresses = ["10.0.0.1:8503"]
         peering.manualServerAddresses = ["a:1"]
         peering.remoteDatacenter = "dc2"
-        (peering.createIndex, peering.modifyIndex) = (5, 300)
+        peering.createIndex = 5
+        peering.modifyIndex = 300
         return peering
     }
 
     private func hex(_ record: MessagePack) -> String {
-        if case .bytes(let bytes) = record { Hex.encode(bytes) } else { "no bytes" }
+        if case .bytes(let bytes) = record {
+            Hex.encode(bytes)
+        } else {
+            "no bytes"
+        }
     }
 
     /// The bytes that Go's library makes of the same message: fields by number, nothing of what is empty but in lists
@@ -32,7 +37,8 @@ struct PeeringRecordsTests {
             hex(peering.record),
             "0a026964" + "12056f74686572" + "220808011087cab5ee01" + "2a050a00120162" + "2a050a016b1200" + "3006"
                 + "3a0170" + "42026331" + "4200" + "4a0173" + "520d31302e302e302e313a38353033" + "5805" + "60ac02"
-                + "8a01051203646332" + "920103613a31")
+                + "8a01051203646332" + "920103613a31"
+        )
     }
 
     @Test func peering_roundTrips() throws {
@@ -40,15 +46,22 @@ struct PeeringRecordsTests {
         var before = peering
         before.deletedAt = Instant(nanoseconds: -1)
         try expectEqual(Peering(record: before.record), before)
+
         let plain = Peering(id: "i", name: "n")
         expectEqual(hex(plain.record), "0a01691201" + "6e")
         try expectEqual(Peering(record: plain.record), plain)
     }
 
     @Test func secrets_roundTrip() throws {
-        let secrets = PeeringSecrets(peerID: "i", establishment: "e", pendingStream: "p", activeStream: "a")
+        let secrets = PeeringSecrets(
+            peerID: "i",
+            establishment: "e",
+            pendingStream: "p",
+            activeStream: "a"
+        )
         expectEqual(hex(secrets.record), "0a0169" + "12030a0165" + "1a060a0161120170")
         try expectEqual(PeeringSecrets(record: secrets.record), secrets)
+
         let none = PeeringSecrets(peerID: "i")
         expectEqual(hex(none.record), "0a0169")
         try expectEqual(PeeringSecrets(record: none.record), none)
@@ -60,9 +73,12 @@ struct PeeringRecordsTests {
         bundle.partition = "p"
         bundle.rootPEMs = ["r1", "r2"]
         bundle.exportedPartition = "e"
-        (bundle.createIndex, bundle.modifyIndex) = (1, 2)
+        bundle.createIndex = 1
+        bundle.modifyIndex = 2
         expectEqual(
-            hex(bundle.record), "0a0174" + "12016e" + "1a0170" + "22027231" + "22027232" + "2a0165" + "3001" + "3802")
+            hex(bundle.record),
+            "0a0174" + "12016e" + "1a0170" + "22027231" + "22027232" + "2a0165" + "3001" + "3802"
+        )
         try expectEqual(PeeringTrustBundle(record: bundle.record), bundle)
     }
 
@@ -75,9 +91,18 @@ struct PeeringRecordsTests {
     }
 
     @Test(arguments: [
-        "12016e", "0a0169", "0a0169120", "0a01ff12016e", "0a016912016eff", "0a016912016e0b", "0a7f69", "00",
-        "0a016912016e2201ff", "0a016912016e30ffffffffffffffffff7f",
-    ]) func brokenPeerings_areRefused(_ text: String) {
+        "12016e",
+        "0a0169",
+        "0a0169120",
+        "0a01ff12016e",
+        "0a016912016eff",
+        "0a016912016e0b",
+        "0a7f69",
+        "00",
+        "0a016912016e2201ff",
+        "0a016912016e30ffffffffffffffffff7f",
+    ])
+    func brokenPeerings_areRefused(_ text: String) {
         let bytes = (try? Hex.decode(text)) ?? [0xff]
         #expect(throws: FormatError.self) { try Peering(record: .bytes(bytes)) }
     }
@@ -85,7 +110,10 @@ struct PeeringRecordsTests {
     @Test func wildTimes_areHeld() throws {
         let names: [UInt8] = [0x0a, 1, 0x69, 0x12, 1, 0x6e]
         let seconds = [8] + [UInt8](repeating: 0xff, count: 8) + [0x7f]
-        #expect(throws: FormatError.self) { try Peering(record: .bytes(names + [0x22, 11] + seconds + [0x10])) }
+        #expect(throws: FormatError.self) {
+            try Peering(record: .bytes(names + [0x22, 11] + seconds + [0x10]))
+        }
+
         let far = names + [0x22, 10] + seconds
         try expectEqual(Peering(record: .bytes(far)).deletedAt, Instant(nanoseconds: .max))
     }
@@ -94,7 +122,11 @@ struct PeeringRecordsTests {
         var records = StateRecordWriter(lastIndex: 9)
         var other = peering
         other.state = .active
-        for peering in [peering, other] { records.add(.peering, peering.record) }
+
+        for peering in [peering, other] {
+            records.add(.peering, peering.record)
+        }
+
         records.add(.peeringSecrets, PeeringSecrets(peerID: "id", activeStream: "a").record)
         records.add(.peeringTrustBundle, PeeringTrustBundle(peerName: "other").record)
         records.index("peering", 400)
@@ -105,6 +137,7 @@ struct PeeringRecordsTests {
         expectEqual(state.peerings.secrets.map(\.activeStream), ["a"])
         expectEqual(state.peerings.trustBundles.all.count, 1)
         expectEqual(state.peerings.trustBundles.index, 8)
+
         let (again, before, after) = try Samples.again(state)
         expectEqual(before, after)
         expectEqual(again.peerings.trustBundles.all, state.peerings.trustBundles.all)
@@ -115,7 +148,11 @@ struct PeeringRecordsTests {
         var records = StateRecordWriter(lastIndex: 9)
         records.add(.registration, .record(["Node": .text("far"), "PeerName": .text("other")]))
         records.index("peer.other:nodes", 7)
-        let service = MessagePack.record(["Peer": .text("other"), "ServiceName": .record(["Name": .text("s")])])
+        let service = MessagePack.record([
+            "Peer": .text("other"),
+            "ServiceName": .record(["Name": .text("s")]),
+        ])
+
         records.add(.virtualIP, .record(["IP": .bytes([0, 0, 0, 9]), "Service": service]))
         let state = try StateSnapshot(records: records.bytes, index: 9, at: Instant(nanoseconds: 0))
         expectNil(state.catalog.node(named: "far"))

@@ -8,18 +8,29 @@ import Testing
 struct SnapshotArchiveTests {
     private let archive = SnapshotArchive(
         metadata: SnapshotMetadata(
-            id: "2-17-1", index: 17, term: 2,
-            servers: [SnapshotMetadata.Server(suffrage: 0, id: "abc", address: "127.0.0.1:8300")], configurationIndex: 1
-        ), state: Array("state".utf8))
+            id: "2-17-1",
+            index: 17,
+            term: 2,
+            servers: [SnapshotMetadata.Server(suffrage: 0, id: "abc", address: "127.0.0.1:8300")],
+            configurationIndex: 1
+        ),
+        state: Array("state".utf8)
+    )
 
     /// The archive with its files changed, and the sums made anew.
     private func file(_ change: (inout [(String, [UInt8])]) -> Void) throws -> [UInt8] {
         var reader = TarReader(try Gzip.decompress(archive.bytes(modified: 0), limit: 1 << 20))
         var files: [(String, [UInt8])] = []
-        while let file = try reader.next() { files.append((file.name, file.content)) }
+        while let file = try reader.next() {
+            files.append((file.name, file.content))
+        }
+
         change(&files)
         var writer = TarWriter()
-        for (name, content) in files { writer.add(name: name, content: content, modified: 0) }
+        for (name, content) in files {
+            writer.add(name: name, content: content, modified: 0)
+        }
+
         return Gzip.store(writer.finish())
     }
 
@@ -27,7 +38,9 @@ struct SnapshotArchiveTests {
         do throws(FormatError) {
             _ = try SnapshotArchive.read(file)
             return "none"
-        } catch { return error.message }
+        } catch {
+            return error.message
+        }
     }
 
     @Test func archive_isReadBack() throws {
@@ -45,45 +58,68 @@ struct SnapshotArchiveTests {
             String(decoding: json.bytes, as: UTF8.self),
             #"{"Version":1,"ID":"2-17-1","Index":17,"Term":2,"Peers":"ka4xMjcuMC4wLjE6ODMwMA==","#
                 + #""Configuration":{"Servers":[{"Suffrage":0,"ID":"abc","Address":"127.0.0.1:8300"}]},"#
-                + #""ConfigurationIndex":1,"Size":0}"#)
+                + #""ConfigurationIndex":1,"Size":0}"#
+        )
     }
 
     @Test func invalidArchive_isRefusedInConsulsWords() throws {
         expectEqual(refusal([]), "failed to decompress snapshot: EOF")
         expectEqual(refusal(Array("junk".utf8)), "failed to decompress snapshot: unexpected EOF")
-        expectEqual(refusal([UInt8](repeating: 1, count: 20)), "failed to decompress snapshot: gzip: invalid header")
+        expectEqual(
+            refusal([UInt8](repeating: 1, count: 20)),
+            "failed to decompress snapshot: gzip: invalid header"
+        )
         expectEqual(
             refusal(Gzip.store(Array("junk".utf8))),
-            "failed to read snapshot file: failed reading snapshot: unexpected EOF")
+            "failed to read snapshot file: failed reading snapshot: unexpected EOF"
+        )
         expectEqual(
             refusal(Gzip.store([])),
-            "failed to read snapshot file: failed checking integrity of snapshot: " + "file missing for \"meta.json\"")
+            "failed to read snapshot file: failed checking integrity of snapshot: " + "file missing for \"meta.json\""
+        )
     }
 
     @Test func brokenParts_areNamed() throws {
         let prefix = "failed to read snapshot file: "
         let integrity = prefix + "failed checking integrity of snapshot: "
-        expectEqual(refusal(try file { $0[1].1 += [0] }), integrity + "hash check failed for \"state.bin\"")
-        expectEqual(refusal(try file { $0.append(("x", [])) }), prefix + "unexpected file \"x\" in snapshot")
-        expectEqual(refusal(try file { $0[2].1 = Array("nonsense\n".utf8) }), integrity + "input does not match format")
+        expectEqual(
+            refusal(try file { $0[1].1 += [0] }),
+            integrity + "hash check failed for \"state.bin\""
+        )
+        expectEqual(
+            refusal(try file { $0.append(("x", [])) }),
+            prefix + "unexpected file \"x\" in snapshot"
+        )
+        expectEqual(
+            refusal(try file { $0[2].1 = Array("nonsense\n".utf8) }),
+            integrity + "input does not match format"
+        )
         expectEqual(refusal(try file { $0.remove(at: 2) }), integrity + "file missing for \"meta.json\"")
         expectEqual(
             refusal(try file { $0[0].1 = Array("{".utf8) }),
-            prefix + "failed to decode snapshot metadata: unexpected end of JSON input")
+            prefix + "failed to decode snapshot metadata: unexpected end of JSON input"
+        )
     }
 
     /// As Consul does, which reads no further than the empty blocks that end an archive.
     @Test func archiveBomb_isRefused_withoutBeingExpanded() {
         let zeros = GzipTests.compressedZeros
         expect(
-            refusal(Array(repeatElement(zeros, count: 20_000).joined())), hasSuffix: "file missing for \"meta.json\"")
+            refusal(Array(repeatElement(zeros, count: 20_000).joined())),
+            hasSuffix: "file missing for \"meta.json\""
+        )
+
         var tar = TarWriter()
         tar.add(name: "state.bin", content: [], modified: 0)
         var header = Array(tar.bytes.prefix(512))
+
         // 64 GiB are announced.
         header.replaceSubrange(124..<136, with: Array("777777777777".utf8))
         let sum = String(TarReader.checksum(header), radix: 8)
-        header.replaceSubrange(148..<156, with: Array((String(repeating: "0", count: 7 - sum.count) + sum).utf8) + [0])
+        header.replaceSubrange(
+            148..<156,
+            with: Array((String(repeating: "0", count: 7 - sum.count) + sum).utf8) + [0]
+        )
         expect(refusal(Gzip.store(header)), contains: "decompressed data exceeds")
     }
 

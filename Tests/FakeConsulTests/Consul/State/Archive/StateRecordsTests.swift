@@ -14,7 +14,11 @@ struct StateRecordsTests {
         test.apply(.register(RegisterCommand(node: node)), at: 1)
         var service = Samples.service
         service.connect = ServiceConnect(native: true)
-        test.apply(.register(RegisterCommand(node: node, service: service, checks: [Samples.check])), at: 2)
+        test.apply(
+            .register(RegisterCommand(node: node, service: service, checks: [Samples.check])),
+            at: 2
+        )
+
         test.apply(.session(.set(Session(id: "s", node: "n1", ttl: "30s", nodeChecks: []))), at: 3)
         test.apply(.lock(KVPair(key: "held", value: [0xff, 0], flags: .max, session: "s")), at: 4)
         test.set("a/1", at: 5)
@@ -23,7 +27,9 @@ struct StateRecordsTests {
         _ = test.store.takeTouched()
     }
 
-    private func bytes(_ snapshot: StateSnapshot) -> [UInt8] { return snapshot.binaryForm }
+    private func bytes(_ snapshot: StateSnapshot) -> [UInt8] {
+        return snapshot.binaryForm
+    }
 
     @Test func state_roundTrips() throws {
         let before = test.store.snapshot
@@ -43,21 +49,38 @@ struct StateRecordsTests {
     @Test func records_comeInConsulsOrder() throws {
         var reader = try StateRecordReader(test.store.snapshot.records)
         var kinds: [StateRecord.Kind] = []
-        while let record = try reader.next() { if kinds.last != record.kind { kinds.append(record.kind) } }
+        while let record = try reader.next() {
+            if kinds.last != record.kind {
+                kinds.append(record.kind)
+            }
+        }
+
         expectEqual(
             kinds,
-            [.virtualIP, .freeVirtualIP, .registration, .session, .kv, .tombstone, .autopilot, .systemMetadata, .index])
+            [
+                .virtualIP, .freeVirtualIP, .registration, .session, .kv, .tombstone, .autopilot, .systemMetadata,
+                .index,
+            ]
+        )
     }
 
     @Test(arguments: [
-        MessagePack.record(["Node": .text("")]), .array([]), .record(["Node": .uint(5)]),
+        MessagePack.record(["Node": .text("")]),
+        .array([]),
+        .record(["Node": .uint(5)]),
         .record(["Node": .text("n"), "Service": .record(["ID": .text("")])]),
-        .record(["Node": .text("n"), "Check": .record(["CheckID": .text("c"), "ServiceID": .text("none")])]),
-    ]) func brokenRegistrations_areRefused(value: MessagePack) {
+        .record([
+            "Node": .text("n"),
+            "Check": .record(["CheckID": .text("c"), "ServiceID": .text("none")]),
+        ]),
+    ])
+    func brokenRegistrations_areRefused(value: MessagePack) {
         var records = StateRecordWriter(lastIndex: 3)
         records.add(.registration, value)
         let bytes = records.bytes
-        #expect(throws: FormatError.self) { try StateSnapshot(records: bytes, index: 3, at: Instant(nanoseconds: 0)) }
+        #expect(throws: FormatError.self) {
+            try StateSnapshot(records: bytes, index: 3, at: Instant(nanoseconds: 0))
+        }
     }
 
     @Test func unknownKinds_areRefused() {
@@ -65,6 +88,8 @@ struct StateRecordsTests {
         do throws(FormatError) {
             _ = try StateSnapshot(records: bytes, index: 3, at: Instant(nanoseconds: 0))
             Issue.record("a record of an unknown kind was taken")
-        } catch { expectEqual(error.message, "Unrecognized msg type 99") }
+        } catch {
+            expectEqual(error.message, "Unrecognized msg type 99")
+        }
     }
 }

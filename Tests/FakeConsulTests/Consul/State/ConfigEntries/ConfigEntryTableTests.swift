@@ -15,8 +15,15 @@ struct ConfigEntryTableTests {
     private func table() throws -> ConfigEntryTable {
         var table = ConfigEntryTable()
         table.insert(
-            try entry(#"{"Kind":"service-splitter","Name":"b","Splits":[{"Weight":100,"Service":"c"}]}"#), index: 3)
-        table.insert(try entry(#"{"Kind":"service-resolver","Name":"Z","Redirect":{"Service":"c"}}"#), index: 4)
+            try entry(#"{"Kind":"service-splitter","Name":"b","Splits":[{"Weight":100,"Service":"c"}]}"#),
+            index: 3
+        )
+
+        table.insert(
+            try entry(#"{"Kind":"service-resolver","Name":"Z","Redirect":{"Service":"c"}}"#),
+            index: 4
+        )
+
         table.insert(try entry(#"{"Kind":"service-resolver","Name":"a"}"#), index: 5)
         return table
     }
@@ -32,9 +39,13 @@ struct ConfigEntryTableTests {
     @Test func links_followWhatEntriesName() throws {
         var table = try table()
         expectEqual(table.linking(to: "c").map(\.name), ["Z", "b"])
+
         table.insert(
-            try entry(#"{"Kind":"service-splitter","Name":"b","Splits":[{"Weight":100,"Service":"d"}]}"#), index: 6)
+            try entry(#"{"Kind":"service-splitter","Name":"b","Splits":[{"Weight":100,"Service":"d"}]}"#),
+            index: 6
+        )
         expectEqual(table.linking(to: "c").map(\.name), ["Z"])
+
         table.remove(ConfigEntryTable.key(.serviceResolver, "Z"), index: 7)
         expect(table.linking(to: "c").isEmpty)
         expectEqual(table.index, 7)

@@ -24,10 +24,12 @@ struct ConnectCommandTests {
         guard case .accepted(true) = apply(.setRoots([try root("a")], expectedIndex: 0), at: 3) else {
             throw CryptoError("not accepted")
         }
+
         expectEqual(test.store.connect.rootsIndex, 3)
         guard case .accepted(false) = apply(.setRoots([try root("b")], expectedIndex: 2), at: 4) else {
             throw CryptoError("accepted")
         }
+
         expectEqual(test.store.connect.activeRoot?.id, "a")
         _ = apply(.setRoots([try root("b"), try root("a", active: false)], expectedIndex: 3), at: 5)
         expectEqual(test.store.connect.roots.map(\.id), ["a", "b"])
@@ -36,8 +38,16 @@ struct ConnectCommandTests {
     }
 
     @Test func oneRoot_mustBeActive_elseNothingIsDone() throws {
-        let result = apply(.useSerial(9), .setRoots([try root("a"), try root("b")], expectedIndex: 0), at: 3)
-        guard case .refused("there must be exactly one active CA") = result else { throw CryptoError("not refused") }
+        let result = apply(
+            .useSerial(9),
+            .setRoots([try root("a"), try root("b")], expectedIndex: 0),
+            at: 3
+        )
+
+        guard case .refused("there must be exactly one active CA") = result else {
+            throw CryptoError("not refused")
+        }
+
         expectEqual(test.store.connect.lastSerial, 0)
     }
 
@@ -59,11 +69,17 @@ struct ConnectCommandTests {
         var state = CAProviderState(id: "p")
         state.privateKey = "k"
         let command = Command.connect([
-            .setConfiguration(configuration), .setRoots([try root("a")], expectedIndex: 0), .setProviderState(state),
-            .deleteProviderState(id: "x"), .useSerial(4), .issueLeaf,
+            .setConfiguration(configuration),
+            .setRoots([try root("a")], expectedIndex: 0),
+            .setProviderState(state),
+            .deleteProviderState(id: "x"),
+            .useSerial(4),
+            .issueLeaf,
         ])
+
         let read = try Command(binaryForm: command.binaryForm)
         expectEqual("\(read)", "\(command)")
+
         test.apply(read, at: 8)
         let (snapshot, before, after) = try Samples.again(test.store.snapshot)
         expectEqual(before, after)

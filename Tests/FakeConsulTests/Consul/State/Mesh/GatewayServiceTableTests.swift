@@ -8,7 +8,10 @@ import Testing
 struct GatewayServiceTableTests {
     @Test func records_areOrderedByPort() {
         var table = GatewayServiceTable()
-        for port in [8080, 80, 443] { table.insert(.sample(port: port), index: 1) }
+        for port in [8080, 80, 443] {
+            table.insert(.sample(port: port), index: 1)
+        }
+
         expectEqual(table.services(of: "GW").map(\.port), [80, 443, 8080])
         table.remove(GatewayService.sample(port: 443).key, index: 9)
         expectEqual(table.gateways(of: "Web").map(\.port), [80, 8080])
@@ -35,6 +38,7 @@ struct GatewayServiceTableTests {
         expectEqual(
             String(decoding: json.bytes, as: UTF8.self),
             #"{"Gateway":{"Name":"gw"},"Service":{"Name":"web"},"GatewayKind":"ingress-gateway","Port":8080,"#
-                + #""Protocol":"tcp","CreateIndex":1,"ModifyIndex":2}"#)
+                + #""Protocol":"tcp","CreateIndex":1,"ModifyIndex":2}"#
+        )
     }
 }

@@ -8,20 +8,31 @@ import Testing
 struct ImportedCatalogsTests {
     private let store = StateStore()
 
-    @discardableResult private func apply(_ command: Command, index: UInt64) throws -> CommandResult {
+    @discardableResult
+    private func apply(_ command: Command, index: UInt64) throws -> CommandResult {
         // As a follower gets it: through the log's bytes.
-        store.apply(try Command(binaryForm: command.binaryForm), index: index, at: Instant(nanoseconds: 0))
+        store.apply(
+            try Command(binaryForm: command.binaryForm),
+            index: index,
+            at: Instant(nanoseconds: 0)
+        )
     }
 
-    private func register(_ service: String, index: UInt64, peer: String = "dc2", status: HealthStatus = .passing)
-        throws
-    {
+    private func register(
+        _ service: String,
+        index: UInt64,
+        peer: String = "dc2",
+        status: HealthStatus = .passing
+    ) throws {
         var check = HealthCheck(node: "n", id: service + ":overall-check")
         check.serviceID = service
         check.status = status
         let node = Node(name: "n", address: "10.0.0.1")
         let instance = NodeService(id: service, name: service)
-        try apply(.register(RegisterCommand(node: node, service: instance, checks: [check], peer: peer)), index: index)
+        try apply(
+            .register(RegisterCommand(node: node, service: instance, checks: [check], peer: peer)),
+            index: index
+        )
     }
 
     @Test func peersAreKeptApart_withIndexesOfTheirOwn() throws {
@@ -29,10 +40,8 @@ struct ImportedCatalogsTests {
         try register("web", index: 2, peer: "dc3")
         try register("web", index: 3, peer: "dc3", status: .critical)
         var watch = WatchSet()
-        let (two, three) = (
-            store.checkServiceNodes("web", ofPeer: "dc2", watch: &watch),
-            store.checkServiceNodes("WEB", ofPeer: "DC3", watch: &watch)
-        )
+        let two = store.checkServiceNodes("web", ofPeer: "dc2", watch: &watch)
+        let three = store.checkServiceNodes("WEB", ofPeer: "DC3", watch: &watch)
         expectEqual(two.index, 1)
         expectEqual(two.value.first?.isPassing, true)
         expectEqual(three.index, 3)
@@ -57,6 +66,7 @@ struct ImportedCatalogsTests {
         var watch = WatchSet(isRecording: false)
         expectEqual(store.checkServiceNodes("web", ofPeer: "dc2", watch: &watch).index, 3)
         expectEqual(store.imported["dc2"]?.checks.count, 1)
+
         try apply(.peering(.removeImports(peer: "dc2")), index: 4)
         expectEqual(store.imported["dc2"]?.nodes.count, 0)
         expectEqual(store.imported["dc2"]?.checks.count, 0)
@@ -80,8 +90,11 @@ struct ImportedCatalogsTests {
         let id = "11111111-2222-3333-4444-555555555555"
         for (number, name) in ["old", "new"].enumerated() {
             try apply(
-                .register(RegisterCommand(node: Node(id: id, name: name), peer: "dc2")), index: UInt64(number + 1))
+                .register(RegisterCommand(node: Node(id: id, name: name), peer: "dc2")),
+                index: UInt64(number + 1)
+            )
         }
+
         expectEqual(store.imported["dc2"]?.nodes.map(\.value.value.name), ["new"])
     }
 
@@ -93,6 +106,7 @@ struct ImportedCatalogsTests {
             let compiled = CompiledACLRules([try ACLRules(parsing: rules)])
             return !Authorizer(accessorID: "", rules: compiled, fallback: .deny).visible(found).elements.isEmpty
         }
+
         try expect(sees(#"service "any" { policy = "write" }"#))
         try expect(sees(#"service_prefix "" { policy = "read" } node_prefix "" { policy = "read" }"#))
         try expect(!sees(#"service "web" { policy = "read" } node "n" { policy = "read" }"#))

@@ -12,6 +12,7 @@ struct IntentionCommandTests {
             intention.precedence = 9
             return intention
         }
+
         let names = all.sorted(by: Intention.precedes).map { $0.sourceName + ">" + $0.destinationName }
         expectEqual(names, ["a>cache", "a>db", "b>db"])
     }

@@ -21,6 +21,7 @@ struct MeshTopologyTests {
         topology.removeReference("a", of: "web", index: 5)
         expectEqual(topology.upstreams(of: "web").count, 1)
         expectEqual(topology.index, 4)
+
         topology.removeReference("b", of: "web", index: 6)
         expect(topology.upstreams(of: "web").isEmpty)
         expect(topology.downstreams(of: "db").isEmpty)
@@ -48,15 +49,20 @@ struct MeshTopologyTests {
                 + #""Proxy":{"DestinationServiceName":"web","Upstreams":[\#(upstreams)]}}}"#
             world.write("/v1/catalog/register", body)
         }
+
         func upstreams() -> [String] {
             world.world.cluster.agents[0].server?.store.catalog.mesh.topology.upstreams(of: "web").map(\.upstream) ?? []
         }
+
         register(
             #"{"DestinationName":"db","LocalBindPort":1},"#
-                + #"{"DestinationName":"q","LocalBindPort":3,"DestinationType":"prepared_query"}"#)
+                + #"{"DestinationName":"q","LocalBindPort":3,"DestinationType":"prepared_query"}"#
+        )
         expectEqual(upstreams(), ["db"])
+
         register(#"{"DestinationName":"cache","LocalBindPort":2}"#)
         expectEqual(upstreams(), ["cache"])
+
         _ = world.text("PUT", "/v1/catalog/deregister", #"{"Node":"n","ServiceID":"side"}"#)
         expect(upstreams().isEmpty)
     }

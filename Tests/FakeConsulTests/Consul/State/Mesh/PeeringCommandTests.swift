@@ -9,12 +9,17 @@ struct PeeringCommandTests {
     private let test = TestStore()
 
     private func refusal(_ command: PeeringCommand, at index: UInt64) -> String? {
-        if case .refused(let message) = test.apply(.peering(command), at: index) { return message }
+        if case .refused(let message) = test.apply(.peering(command), at: index) {
+            return message
+        }
         return nil
     }
 
     private func generated(_ secret: String) -> PeeringSecretsChange {
-        PeeringSecretsChange(kind: .generateToken, secrets: PeeringSecrets(peerID: "id", establishment: secret))
+        PeeringSecretsChange(
+            kind: .generateToken,
+            secrets: PeeringSecrets(peerID: "id", establishment: secret)
+        )
     }
 
     private var dialing: Peering {
@@ -36,54 +41,82 @@ struct PeeringCommandTests {
     @Test func peeringSecrets_areExchangedOnce() {
         expectNil(refusal(.write(Peering(id: "id", name: "other"), generated("s")), at: 2))
         func change(
-            _ kind: PeeringSecretsChange.Kind, establishment: String = "", pending: String = "", active: String = ""
+            _ kind: PeeringSecretsChange.Kind,
+            establishment: String = "",
+            pending: String = "",
+            active: String = ""
         ) -> PeeringCommand {
             let secrets = PeeringSecrets(
-                peerID: "id", establishment: establishment, pendingStream: pending, activeStream: active)
+                peerID: "id",
+                establishment: establishment,
+                pendingStream: pending,
+                activeStream: active
+            )
+
             return .writeSecrets(PeeringSecretsChange(kind: kind, secrets: secrets))
         }
+
         expectEqual(
             refusal(change(.exchange, establishment: "x", pending: "p"), at: 3),
-            "failed to write peering secret: invalid establishment secret")
+            "failed to write peering secret: invalid establishment secret"
+        )
         expectNil(refusal(change(.exchange, establishment: "s", pending: "p"), at: 4))
         expectEqual(
             refusal(change(.exchange, establishment: "s", pending: "q"), at: 5),
-            "failed to write peering secret: invalid establishment secret: peering was already established")
+            "failed to write peering secret: invalid establishment secret: peering was already established"
+        )
         expectEqual(
             refusal(change(.promotePending, active: "q"), at: 6),
-            "failed to write peering secret: invalid pending stream secret")
+            "failed to write peering secret: invalid pending stream secret"
+        )
         expectNil(refusal(change(.promotePending, active: "p"), at: 7))
-        expectEqual(test.store.peerings.secrets(of: "id"), PeeringSecrets(peerID: "id", activeStream: "p"))
+        expectEqual(
+            test.store.peerings.secrets(of: "id"),
+            PeeringSecrets(peerID: "id", activeStream: "p")
+        )
         expectEqual(
             refusal(change(.establish, active: "p"), at: 8),
-            "failed to write peering secret: an accepting peer should not have called Establish RPC")
+            "failed to write peering secret: an accepting peer should not have called Establish RPC"
+        )
     }
 
     @Test func write_isRefused_whenItChangesAnotherPeering() {
         expectNil(refusal(.write(dialing, nil), at: 2))
         expectEqual(
             refusal(.write(Peering(id: "id", name: "other"), nil), at: 3),
-            "Cannot switch peering dialing mode from true to false")
+            "Cannot switch peering dialing mode from true to false"
+        )
+
         var second = dialing
         second.id = "id2"
         expectEqual(
             refusal(.write(second, nil), at: 4),
-            "A peering already exists with the name \"other\" and a different ID \"id\"")
+            "A peering already exists with the name \"other\" and a different ID \"id\""
+        )
         expectEqual(
-            refusal(.delete(name: "other"), at: 5), "cannot delete a peering without first marking for deletion")
+            refusal(.delete(name: "other"), at: 5),
+            "cannot delete a peering without first marking for deletion"
+        )
         expectEqual(test.store.peerings.index, 2)
     }
 
     @Test func markedPeering_losesItsSecrets_andIsWrittenNoMore() {
         expectNil(refusal(.write(dialing, nil), at: 2))
-        let secret = PeeringSecretsChange(kind: .establish, secrets: PeeringSecrets(peerID: "id", activeStream: "a"))
+        let secret = PeeringSecretsChange(
+            kind: .establish,
+            secrets: PeeringSecrets(peerID: "id", activeStream: "a")
+        )
         expectNil(refusal(.writeSecrets(secret), at: 3))
+
         var marked = dialing
         marked.state = .deleting
         marked.deletedAt = Instant(nanoseconds: 1)
         expectNil(refusal(.write(marked, nil), at: 4))
         expectNil(test.store.peerings.secrets(of: "id"))
-        expectEqual(refusal(.write(dialing, nil), at: 5), "cannot write to peering that is marked for deletion")
+        expectEqual(
+            refusal(.write(dialing, nil), at: 5),
+            "cannot write to peering that is marked for deletion"
+        )
         expectNil(refusal(.delete(name: "other"), at: 6))
         expect(test.store.peerings.all.isEmpty)
         expectEqual(test.store.peerings.index, 6)

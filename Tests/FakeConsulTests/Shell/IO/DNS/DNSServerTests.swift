@@ -6,12 +6,16 @@ import Testing
 @testable import FakeConsul
 
 /// DNS over sockets.
-@Suite(.live) struct DNSServerTests {
+@Suite(.live)
+struct DNSServerTests {
     private static func packet(_ name: String, _ type: DNSType = .a, id: UInt16 = 7) -> [UInt8] {
         DNSEncoder.encode(DNSSamples.question(name, type, id: id), compresses: false) ?? []
     }
 
-    private static func start(_ configuration: String = "", servers: Int? = nil) async throws -> FakeConsul {
+    private static func start(
+        _ configuration: String = "",
+        servers: Int? = nil
+    ) async throws -> FakeConsul {
         try await FakeConsul.start(servers: servers, configuration: configuration, seed: 1)
     }
 
@@ -24,33 +28,51 @@ import Testing
             expectEqual(reply.id, id)
             expectEqual(reply.answers.map(\.text), ["consul.service.consul. 0 A 127.0.0.1"])
         }
+
         await consul.stop()
     }
 
     @Test func streams_takeMessagesInPieces_andInARow() async throws {
         let consul = try await Self.start()
-        let client = try DNSTestClient(port: try TestClient.port(of: consul.first.dnsAddress), isTCP: true)
+        let client = try DNSTestClient(
+            port: try TestClient.port(of: consul.first.dnsAddress),
+            isTCP: true
+        )
+
         let packets = (1...20).map { Self.packet("consul.service.consul", id: $0) }
         let bytes = packets.flatMap { [UInt8($0.count >> 8), UInt8($0.count)] + $0 }
         try client.send(Array(bytes[..<5]))
         try client.send(Array(bytes[5...]))
+
         for id: UInt16 in 1...20 {
             let reply = try DNSDecoder.decode(try require(client.receiveMessage()))
             expectEqual(reply.id, id)
             expectEqual(reply.answers.count, 1)
         }
+
         client.endOutput()
         expectNil(client.receive())
+
         await consul.stop()
     }
 
     @Test func streams_areClosedAfter128Messages() async throws {
         let consul = try await Self.start()
-        let client = try DNSTestClient(port: try TestClient.port(of: consul.first.dnsAddress), isTCP: true)
+        let client = try DNSTestClient(
+            port: try TestClient.port(of: consul.first.dnsAddress),
+            isTCP: true
+        )
+
         let packet = Self.packet("consul", .soa)
-        for _ in 0..<130 { try? client.send([UInt8(packet.count >> 8), UInt8(packet.count)] + packet) }
+        for _ in 0..<130 {
+            try? client.send([UInt8(packet.count >> 8), UInt8(packet.count)] + packet)
+        }
+
         var count = 0
-        while client.receiveMessage() != nil { count += 1 }
+        while client.receiveMessage() != nil {
+            count += 1
+        }
+
         expectEqual(count, 128)
         await consul.stop()
     }
@@ -59,14 +81,17 @@ import Testing
         let consul = try await Self.start(servers: 3)
         let ports = try consul.agents.map { try TestClient.port(of: $0.dnsAddress) }
         expectEqual(Set(ports).count, 3)
+
         let crash = try await consul.inject(.crash(.named("s2")))
         let client = try DNSTestClient(port: ports[1])
         try? client.send(Self.packet("consul", .soa))
         expectNil(client.receive(waiting: 300))
+
         await crash.undo()
         let again = try DNSTestClient(port: ports[1])
         try again.send(Self.packet("consul", .soa))
         expect(again.receive() != nil)
+
         await consul.stop()
     }
 
@@ -81,16 +106,25 @@ import Testing
         let address = try require(outside.first.dnsAddress)
         let consul = try await Self.start(#"recursors = ["\#(address)"]"#)
         for isTCP in [false, true] {
-            let client = try DNSTestClient(port: try TestClient.port(of: consul.first.dnsAddress), isTCP: isTCP)
+            let client = try DNSTestClient(
+                port: try TestClient.port(of: consul.first.dnsAddress),
+                isTCP: isTCP
+            )
+
             let packet = Self.packet("consul.service.example")
             try client.send((isTCP ? [0, UInt8(packet.count)] : []) + packet)
             let bytes = try require(isTCP ? client.receiveMessage() : client.receive())
-            try expectEqual(DNSDecoder.decode(bytes).answers.map(\.text), ["consul.service.example. 0 A 127.0.0.1"])
+            try expectEqual(
+                DNSDecoder.decode(bytes).answers.map(\.text),
+                ["consul.service.example. 0 A 127.0.0.1"]
+            )
         }
+
         await outside.stop()
         let client = try DNSTestClient(port: try TestClient.port(of: consul.first.dnsAddress))
         try client.send(Self.packet("consul.service.example"))
         try expectEqual(DNSDecoder.decode(try require(client.receive())).code, .serverFailure)
+
         await consul.stop()
     }
 
@@ -98,18 +132,24 @@ import Testing
         let consul = try await Self.start()
         let port = try TestClient.port(of: consul.first.dnsAddress)
         let hostile: [[UInt8]] = [
-            [0], [0, 0], [0xff, 0xff, 1, 2], Array(repeating: 0xff, count: 70_000),
+            [0],
+            [0, 0],
+            [0xff, 0xff, 1, 2],
+            Array(repeating: 0xff, count: 70_000),
             [0, 12] + Array(repeating: 0, count: 12),
         ]
+
         for bytes in hostile {
             let client = try DNSTestClient(port: port, isTCP: true)
             try? client.send(bytes)
             client.endOutput()
             _ = client.receive(waiting: 100)
         }
+
         let client = try DNSTestClient(port: port)
         try client.send(Self.packet("consul", .soa))
         expect(client.receive() != nil)
+
         await consul.stop()
     }
 }
@@ -119,14 +159,22 @@ private final class DNSTestClient {
     private let socket: TestClient
     private var input: [UInt8] = []
 
-    init(port: UInt16, isTCP: Bool = false) throws { socket = try TestClient(port: port, isTCP ? .stream : .datagram) }
+    init(port: UInt16, isTCP: Bool = false) throws {
+        socket = try TestClient(port: port, isTCP ? .stream : .datagram)
+    }
 
-    func send(_ bytes: [UInt8]) throws { try socket.send(bytes) }
+    func send(_ bytes: [UInt8]) throws {
+        try socket.send(bytes)
+    }
 
-    func endOutput() { socket.endOutput() }
+    func endOutput() {
+        socket.endOutput()
+    }
 
     /// Nil at the end, after an error, and when nothing comes.
-    func receive(waiting time: Int32 = 5000) -> [UInt8]? { socket.readSome(waiting: time) }
+    func receive(waiting time: Int32 = 5000) -> [UInt8]? {
+        socket.readSome(waiting: time)
+    }
 
     /// The next message of a stream.
     func receiveMessage() -> [UInt8]? {
@@ -138,6 +186,7 @@ private final class DNSTestClient {
                     return Array(input[2..<(2 + length)])
                 }
             }
+
             guard let more = receive() else { return nil }
             input += more
         }

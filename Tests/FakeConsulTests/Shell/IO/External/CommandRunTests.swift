@@ -5,7 +5,8 @@ import Testing
 
 @testable import FakeConsul
 
-@Suite(.live) struct CommandRunTests {
+@Suite(.live)
+struct CommandRunTests {
     /// Runs a command, and takes each of its outputs at once.
     ///
     /// - Parameter limit: the output that is not taken any more.
@@ -22,6 +23,7 @@ import Testing
             case .exit, .failed: loop.stop()
             }
         }
+
         let guardian = loop.schedule(after: .seconds(20)) { loop.stop() }
         loop.run()
         loop.cancel(guardian)
@@ -30,23 +32,36 @@ import Testing
     }
 
     @Test(arguments: [
-        RemoteCommand.line("echo out; echo err >&2; exit 3"), .program(["sh", "-c", "echo out; echo err >&2; exit 3"]),
+        RemoteCommand.line("echo out; echo err >&2; exit 3"),
+        .program(["sh", "-c", "echo out; echo err >&2; exit 3"]),
         .script(Array("#!/bin/sh\necho out; echo err >&2; exit 3\n".utf8)),
-    ]) func command_reportsItsOutputAndStatus(_ command: RemoteCommand) {
+    ])
+    func command_reportsItsOutputAndStatus(_ command: RemoteCommand) {
         expectEqual(news(of: command), [.output(Array("out\nerr\n".utf8)), .exit(3)])
     }
 
     @Test func longOutput_comesInPieces() {
         let news = news(of: .line("head -c 10000 /dev/zero"))
-        let sizes = news.map { if case .output(let piece) = $0 { piece.count } else { 0 } }
+        let sizes = news.map {
+            if case .output(let piece) = $0 {
+                piece.count
+            } else {
+                0
+            }
+        }
         expectEqual(sizes, [4096, 4096, 1808, 0])
     }
 
     /// A command that writes without end waits until its output is taken.
-    @Test func output_isHeldBack_untilItIsTaken() { expectEqual(news(of: .line("yes"), until: 3).count, 3) }
+    @Test func output_isHeldBack_untilItIsTaken() {
+        expectEqual(news(of: .line("yes"), until: 3).count, 3)
+    }
 
     @Test func failure_isReportedInGosWords() {
-        expectEqual(news(of: .program(["/no/such"])), [.failed("fork/exec /no/such: no such file or directory")])
+        expectEqual(
+            news(of: .program(["/no/such"])),
+            [.failed("fork/exec /no/such: no such file or directory")]
+        )
         expectEqual(news(of: .line("kill -9 $$")), [.exit(-1)])
     }
 }

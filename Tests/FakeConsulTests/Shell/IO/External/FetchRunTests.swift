@@ -7,7 +7,8 @@ import Testing
 @testable import FakeConsul
 
 /// Fetches of documents over real sockets.
-@Suite(.live) struct FetchRunTests {
+@Suite(.live)
+struct FetchRunTests {
     private func fetch(_ path: String, timeout: Duration = .seconds(20)) throws -> FetchResult {
         let bench = try ProbeBench()
         return bench.fetch(FetchRequest(url: "http://127.0.0.1:\(bench.port)\(path)"), timeout: timeout)
@@ -22,7 +23,9 @@ import Testing
         expectEqual(try fetch("/huge").bodyError, "http: response body too large")
         try expectEqual(fetch("/loop").requestError?.hasSuffix("stopped after 10 redirects"), true)
         try expectEqual(
-            fetch("/silent", timeout: .milliseconds(100)).requestError?.hasSuffix("deadline exceeded"), true)
+            fetch("/silent", timeout: .milliseconds(100)).requestError?.hasSuffix("deadline exceeded"),
+            true
+        )
     }
 
     @Test func closedPort_givesGosError() throws {
@@ -30,13 +33,22 @@ import Testing
         expectEqual(try ProbeBench().fetch(request), .refused(request))
     }
 
-    @Test(.enabled(if: TLSFixtures.hasLibrary)) func https_needsTheCACertificate() throws {
+    @Test(.enabled(if: TLSFixtures.hasLibrary))
+    func https_needsTheCACertificate() throws {
         let settings = TLSFixtures.settings()
         let fetch = { (ca: String) in
             let bench = try ProbeBench(tls: TLSAcceptor(settings, timeout: .seconds(20)))
-            return bench.fetch(FetchRequest(url: "https://127.0.0.1:\(bench.port)/status/200", caCertificates: ca))
+            return bench.fetch(
+                FetchRequest(
+                    url: "https://127.0.0.1:\(bench.port)/status/200",
+                    caCertificates: ca
+                )
+            )
         }
         expectEqual(try fetch(String(contentsOfFile: settings.caFile, encoding: .utf8)).status, "200 OK")
-        try expectEqual(fetch("").requestError?.hasSuffix("x509: certificate signed by unknown authority"), true)
+        try expectEqual(
+            fetch("").requestError?.hasSuffix("x509: certificate signed by unknown authority"),
+            true
+        )
     }
 }

@@ -22,13 +22,20 @@ struct HPACKDecoderTests {
         let first = try decoder.decode(literal)
         expectEqual(first.map(\.name), ["custom-key"])
         expectEqual(first.map(\.value), ["custom-header"])
+
         let second = try decoder.decode([0x82, 0xbe])
         expectEqual(second.map(\.value), ["", "custom-header"])
     }
 
     @Test(arguments: [
-        [0x80], [0xbf], [0x40], [0x40, 0x05, 0x61], [0xff, 0xff, 0xff, 0xff, 0xff, 0xff], [0x00, 0x81, 0xfc],
-    ]) func block_isRefused_whenMalformed(_ block: [UInt8]) {
+        [0x80],
+        [0xbf],
+        [0x40],
+        [0x40, 0x05, 0x61],
+        [0xff, 0xff, 0xff, 0xff, 0xff, 0xff],
+        [0x00, 0x81, 0xfc],
+    ])
+    func block_isRefused_whenMalformed(_ block: [UInt8]) {
         var decoder = HPACKDecoder()
         #expect(throws: FormatError.self) { try decoder.decode(block) }
     }

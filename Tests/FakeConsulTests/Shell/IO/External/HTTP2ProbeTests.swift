@@ -25,15 +25,22 @@ private final class FrameServer: ReadinessHandler {
     func ready(_ readiness: Readiness) {
         var client = SocketAddress()
         guard let accepted = try? Sockets.accept(descriptor, from: &client) else { return }
+
         let stream = SocketStream(accepted, loop: loop) { _ in }
         streams.append(stream)
         stream.start()
-        let echo = HTTP2Frame(type: HTTP2Frame.ping, flags: HTTP2Frame.endOrAck, payload: Array("fakeping".utf8))
+        let echo = HTTP2Frame(
+            type: HTTP2Frame.ping,
+            flags: HTTP2Frame.endOrAck,
+            payload: Array("fakeping".utf8)
+        )
+
         stream.send(HTTP2Frame(type: HTTP2Frame.settings).bytes + answer + echo.bytes)
     }
 }
 
-@Suite(.live) struct HTTP2ProbeTests {
+@Suite(.live)
+struct HTTP2ProbeTests {
     private func result(_ answer: [UInt8], _ kind: (String) -> ProbeRequest.Kind) throws -> ProbeResult? {
         let bench = try ProbeBench()
         let server = try FrameServer(loop: bench.loop, answer: answer)
@@ -43,7 +50,11 @@ private final class FrameServer: ReadinessHandler {
     }
 
     private func data(_ message: [UInt8]) -> [UInt8] {
-        HTTP2Frame(type: HTTP2Frame.data, stream: 1, payload: [0, 0, 0, 0, UInt8(message.count)] + message).bytes
+        HTTP2Frame(
+            type: HTTP2Frame.data,
+            stream: 1,
+            payload: [0, 0, 0, 0, UInt8(message.count)] + message
+        ).bytes
     }
 
     /// Trailers as literals that are remembered, the way Go's server sends them.
@@ -53,13 +64,16 @@ private final class FrameServer: ReadinessHandler {
             block += [0x40, UInt8(name.utf8.count)] + Array(name.utf8)
             block += [UInt8(value.utf8.count)] + Array(value.utf8)
         }
+
         let flags = HTTP2Frame.endHeaders | HTTP2Frame.endOrAck
         return HTTP2Frame(type: HTTP2Frame.headers, flags: flags, stream: 1, payload: block).bytes
     }
 
     @Test func ping_passes_whenItIsEchoed() throws {
         try expectEqual(
-            result([]) { .h2Ping(address: $0) }, ProbeResult(status: .passing, output: "HTTP2 ping was successful"))
+            result([]) { .h2Ping(address: $0) },
+            ProbeResult(status: .passing, output: "HTTP2 ping was successful")
+        )
     }
 
     @Test func ping_isCritical_whenNobodyIsThere() throws {
@@ -79,26 +93,32 @@ private final class FrameServer: ReadinessHandler {
         let answer = data([0x08, 1]) + trailers([("grpc-status", "0")])
         try expectEqual(
             result(answer) { .grpc(target: $0 + "/svc") },
-            ProbeResult(status: .passing, output: "gRPC check 127.0.0.1:PORT/svc: success"))
+            ProbeResult(status: .passing, output: "gRPC check 127.0.0.1:PORT/svc: success")
+        )
     }
 
     @Test func grpc_isCritical_whenNotServing() throws {
         let answer = data([0x08, 2]) + trailers([("grpc-status", "0")])
         try expectEqual(
             result(answer) { .grpc(target: $0) },
-            ProbeResult(status: .critical, output: "gRPC 127.0.0.1:PORT serving status: NOT_SERVING"))
+            ProbeResult(status: .critical, output: "gRPC 127.0.0.1:PORT serving status: NOT_SERVING")
+        )
     }
 
     @Test func grpc_isCritical_withTheServersWords() throws {
         let answer = trailers([("grpc-status", "5"), ("grpc-message", "unknown%20service")])
         try expectEqual(
             result(answer) { .grpc(target: $0) },
-            ProbeResult(status: .critical, output: "rpc error: code = NotFound desc = unknown service"))
+            ProbeResult(status: .critical, output: "rpc error: code = NotFound desc = unknown service")
+        )
     }
 
     @Test func grpc_isCritical_whenNobodyIsThere() throws {
         let result = try ProbeBench().result(of: ProbeRequest(kind: .grpc(target: "127.0.0.1:1")))
         let cause = "transport: Error while dialing: dial tcp 127.0.0.1:1: connect: connection refused"
-        expectEqual(result?.output, "rpc error: code = Unavailable desc = connection error: desc = \"\(cause)\"")
+        expectEqual(
+            result?.output,
+            "rpc error: code = Unavailable desc = connection error: desc = \"\(cause)\""
+        )
     }
 }

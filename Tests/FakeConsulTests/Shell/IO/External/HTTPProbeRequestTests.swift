@@ -7,17 +7,29 @@ import Testing
 
 struct HTTPProbeRequestTests {
     private func request(_ url: String, _ headers: [HTTPProbeHeader] = []) throws -> HTTPProbeRequest {
-        HTTPProbeRequest(url: try ClientURL(parsing: url), method: "POST", headers: headers, body: Array("b".utf8))
+        HTTPProbeRequest(
+            url: try ClientURL(parsing: url),
+            method: "POST",
+            headers: headers,
+            body: Array("b".utf8)
+        )
     }
 
-    private func redirected(_ request: HTTPProbeRequest, _ code: Int, to location: String) throws -> HTTPProbeRequest? {
+    private func redirected(
+        _ request: HTTPProbeRequest,
+        _ code: Int,
+        to location: String
+    ) throws -> HTTPProbeRequest? {
         let headers = HTTPHeaders([(.location, location)])
         return try request.redirected(by: ResponseHead(code: code, status: "", headers: headers))
     }
 
     @Test func bytes_areGos() throws {
         let text = String(decoding: try request("http://u:p@web:81/x?y").bytes, as: UTF8.self)
-        expect(text, hasPrefix: "POST /x?y HTTP/1.1\r\nHost: web:81\r\nUser-Agent: Consul Health Check\r\n")
+        expect(
+            text,
+            hasPrefix: "POST /x?y HTTP/1.1\r\nHost: web:81\r\nUser-Agent: Consul Health Check\r\n"
+        )
         expect(text, contains: "\r\nAuthorization: Basic dTpw\r\n")
         expect(text, hasSuffix: "\r\n\r\nb")
     }
@@ -34,6 +46,7 @@ struct HTTPProbeRequestTests {
         expectEqual(found.method, "GET")
         expectEqual(found.body, [])
         expectEqual(found.url.text, "http://web/b")
+
         let temporary = try require(redirected(request("http://web/a"), 307, to: "/b"))
         expectEqual(temporary.method, "POST")
         expectEqual(temporary.body, Array("b".utf8))

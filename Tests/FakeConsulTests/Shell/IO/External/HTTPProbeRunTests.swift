@@ -6,17 +6,27 @@ import Testing
 @testable import FakeConsul
 
 /// Texts are those of the recorded case agent/http-check and of Go 1.20's HTTP client.
-@Suite(.live) struct HTTPProbeRunTests {
+@Suite(.live)
+struct HTTPProbeRunTests {
     @Test(arguments: [
-        (200, HealthStatus.passing, "200 OK"), (204, .passing, "204 No Content"),
-        (299, .passing, "299 status code 299"), (429, .warning, "429 Too Many Requests"),
-        (503, .critical, "503 Service Unavailable"), (302, .critical, "302 Found"), (404, .critical, "404 Not Found"),
-    ]) func status_followsTheCode(_ code: Int, _ status: HealthStatus, _ words: String) throws {
+        (200, HealthStatus.passing, "200 OK"),
+        (204, .passing, "204 No Content"),
+        (299, .passing, "299 status code 299"),
+        (429, .warning, "429 Too Many Requests"),
+        (503, .critical, "503 Service Unavailable"),
+        (302, .critical, "302 Found"),
+        (404, .critical, "404 Not Found"),
+    ])
+    func status_followsTheCode(_ code: Int, _ status: HealthStatus, _ words: String) throws {
         let bench = try ProbeBench()
         let result = try require(bench.result(of: bench.http("/status/\(code)")))
         expectEqual(result.status, status)
+
         let body = code == 204 ? "" : "status \(code)"
-        expectEqual(result.output, "HTTP GET http://127.0.0.1:\(bench.port)/status/\(code): \(words) Output: \(body)")
+        expectEqual(
+            result.output,
+            "HTTP GET http://127.0.0.1:\(bench.port)/status/\(code): \(words) Output: \(body)"
+        )
     }
 
     @Test func request_isWhatConsulSends() throws {
@@ -26,9 +36,12 @@ import Testing
                 $0.method = "PUT"
                 $0.body = "hello"
                 $0.headers = [
-                    HTTPProbeHeader(name: "X-Two", values: ["b", "c"]), HTTPProbeHeader(name: "Host", values: ["web"]),
+                    HTTPProbeHeader(name: "X-Two", values: ["b", "c"]),
+                    HTTPProbeHeader(name: "Host", values: ["web"]),
                 ]
-            })
+            }
+        )
+
         let request = try require(bench.asked.first)
         expectEqual(request.method, .put)
         expectEqual(request.rawQuery, "x=1")
@@ -41,15 +54,20 @@ import Testing
         expectEqual(request.headers[.acceptEncoding], "gzip")
     }
 
-    @Test(arguments: [0, 9]) func compressedBody_isReadAsFarAsItCame(missingBytes: Int) throws {
+    @Test(arguments: [0, 9])
+    func compressedBody_isReadAsFarAsItCame(missingBytes: Int) throws {
         let bench = try ProbeBench()
         let result = try require(bench.result(of: bench.http("/gzip/\(missingBytes)")))
         expectEqual(result.status, .passing, result.output)
         expect(result.output, hasSuffix: ": 200 OK Output: hello", result.output)
+
         // Go leaves compression to a check that asks for it itself.
         let own = try ProbeBench()
         let raw = own.result(
-            of: own.http("/gzip/0") { $0.headers = [HTTPProbeHeader(name: "Accept-Encoding", values: ["gzip"])] })
+            of: own.http("/gzip/0") {
+                $0.headers = [HTTPProbeHeader(name: "Accept-Encoding", values: ["gzip"])]
+            }
+        )
         expectEqual(raw?.output.hasSuffix("hello"), false)
     }
 
@@ -64,6 +82,7 @@ import Testing
         let followed = try require(bench.result(of: bench.http("/to/status/429")))
         expectEqual(followed.status, .warning)
         expect(followed.output, contains: "/to/status/429: 429 Too Many Requests Output: status 429")
+
         let other = try ProbeBench()
         let kept = try require(other.result(of: other.http("/to/status/200") { $0.disablesRedirects = true }))
         expectEqual(kept.status, .critical)
@@ -77,7 +96,10 @@ import Testing
         expectEqual(
             result,
             ProbeResult(
-                status: .critical, output: "Get \"http://127.0.0.1:\(bench.port)/loop\": stopped after 10 redirects"))
+                status: .critical,
+                output: "Get \"http://127.0.0.1:\(bench.port)/loop\": stopped after 10 redirects"
+            )
+        )
     }
 
     @Test func silence_isCritical_whenTheTimeIsOver() throws {
@@ -85,7 +107,10 @@ import Testing
         var request = bench.http("/silent")
         request.timeout = .milliseconds(5)
         let words = "context deadline exceeded (Client.Timeout exceeded while awaiting headers)"
-        expectEqual(bench.result(of: request)?.output, "Get \"http://127.0.0.1:\(bench.port)/silent\": \(words)")
+        expectEqual(
+            bench.result(of: request)?.output,
+            "Get \"http://127.0.0.1:\(bench.port)/silent\": \(words)"
+        )
     }
 
     @Test func bodyThatDoesNotEnd_isWhatCameOfIt() throws {
@@ -99,7 +124,10 @@ import Testing
 
     @Test func closedConnection_isCritical() throws {
         let bench = try ProbeBench()
-        expectEqual(bench.result(of: bench.http("/empty"))?.output, "Get \"http://127.0.0.1:\(bench.port)/empty\": EOF")
+        expectEqual(
+            bench.result(of: bench.http("/empty"))?.output,
+            "Get \"http://127.0.0.1:\(bench.port)/empty\": EOF"
+        )
     }
 
     @Test(arguments: [
@@ -111,7 +139,8 @@ import Testing
         ("http://h:x/", "", "parse \"http://h:x/\": invalid port \":x\" after host"),
         ("http://h/%zz", "", "parse \"http://h/%zz\": invalid URL escape \"%zz\""),
         ("http://h/", "G T", "net/http: invalid method \"G T\""),
-    ]) func failure_isInGosWords(_ url: String, _ method: String, _ words: String) throws {
+    ])
+    func failure_isInGosWords(_ url: String, _ method: String, _ words: String) throws {
         let bench = try ProbeBench()
         let result = bench.result(of: ProbeRequest(kind: .http(HTTPProbe(url: url, method: method))))
         expectEqual(result, ProbeResult(status: .critical, output: words))

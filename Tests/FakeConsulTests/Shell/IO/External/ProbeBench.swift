@@ -31,6 +31,7 @@ final class ProbeBench: HTTPService {
             self.result = result
             loop.stop()
         }
+
         loop.run()
         loop.cancel(guardian)
         tasks.cancelAll()
@@ -42,12 +43,19 @@ final class ProbeBench: HTTPService {
     func answer(to path: String, of port: UInt16? = nil) throws -> Response? {
         let url = try ClientURL(parsing: "http://127.0.0.1:\(port ?? self.port)\(path)")
         let request = RelayRequest(
-            url: url, method: .get, host: "metrics", headers: HTTPHeaders([(.accept, "*/*")]), body: [])
+            url: url,
+            method: .get,
+            host: "metrics",
+            headers: HTTPHeaders([(.accept, "*/*")]),
+            body: []
+        )
+
         let guardian = loop.schedule(after: .seconds(5)) { [loop] in loop.stop() }
         tasks.start(request, as: RequestID(slot: 0, serial: 1)) { [unowned self] answer in
             self.answer = answer
             loop.stop()
         }
+
         loop.run()
         loop.cancel(guardian)
         tasks.cancelAll()
@@ -62,6 +70,7 @@ final class ProbeBench: HTTPService {
             fetched = result
             loop.stop()
         }
+
         loop.run()
         server?.closeAll()
         return fetched
@@ -75,7 +84,9 @@ final class ProbeBench: HTTPService {
 
     // MARK: HTTPService
 
-    func bodyLimit(for head: RequestHead, at listener: ListenerID) -> Int { 1 << 20 }
+    func bodyLimit(for head: RequestHead, at listener: ListenerID) -> Int {
+        1 << 20
+    }
 
     /// `/status/CODE`, `/gzip/MISSING-BYTES`, `/to/PATH` (redirects there), `/loop`, `/large`, `/silent`, `/empty`,
     /// `/stream`, `/huge`.
@@ -91,23 +102,38 @@ final class ProbeBench: HTTPService {
             let body = hello.dropLast(Int(words.last ?? "") ?? 0)
             let headers = HTTPHeaders([(.contentEncoding, "gzip")])
             server?[id]?.respond(Response(status: .ok, headers: headers, body: Array(body)))
-        case "to": redirect(id, to: "/" + words.dropFirst().joined(separator: "/"))
-        case "loop": redirect(id, to: "/loop")
-        case "large": server?[id]?.respond(Response(body: Array((String(repeating: "x", count: 5000) + "end").utf8)))
-        case "huge": server?[id]?.respond(Response(body: [UInt8](repeating: 32, count: FetchRun.maxBodySize + 1)))
+        case "to":
+            redirect(id, to: "/" + words.dropFirst().joined(separator: "/"))
+        case "loop":
+            redirect(id, to: "/loop")
+        case "large":
+            server?[id]?.respond(Response(body: Array((String(repeating: "x", count: 5000) + "end").utf8)))
+        case "huge":
+            server?[id]?.respond(Response(body: [UInt8](repeating: 32, count: FetchRun.maxBodySize + 1)))
         case "stream":
             server?[id]?.beginStream(Response())
             server?[id]?.sendPiece(Array("begun".utf8))
-        case "empty": server?[id]?.hangUp(.emptyReply)
-        default: break
+        case "empty":
+            server?[id]?.hangUp(.emptyReply)
+        default:
+            break
         }
     }
 
     private func redirect(_ id: RequestID, to location: String) {
-        server?[id]?.respond(Response(status: HTTPStatus(302), headers: HTTPHeaders([(.location, location)])))
+        server?[id]?.respond(
+            Response(
+                status: HTTPStatus(302),
+                headers: HTTPHeaders([(.location, location)])
+            )
+        )
     }
 
-    func clientHungUp(_ id: RequestID) -> Bool { false }
+    func clientHungUp(_ id: RequestID) -> Bool {
+        false
+    }
 
-    func date(wallClock: Instant) -> Instant { wallClock }
+    func date(wallClock: Instant) -> Instant {
+        wallClock
+    }
 }

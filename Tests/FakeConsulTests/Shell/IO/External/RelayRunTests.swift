@@ -5,12 +5,14 @@ import Testing
 
 @testable import FakeConsul
 
-@Suite(.live) struct RelayRunTests {
+@Suite(.live)
+struct RelayRunTests {
     @Test func answer_isTheServersOwn() throws {
         let bench = try ProbeBench()
         let answer = try require(bench.answer(to: "/status/404?x=1"))
         expectEqual(answer.status, .notFound)
         expectEqual(String(decoding: answer.body, as: UTF8.self), "status 404")
+
         let asked = try require(bench.asked.first)
         expectEqual(asked.headers[.host], "metrics")
         expectEqual(asked.rawQuery, "x=1")

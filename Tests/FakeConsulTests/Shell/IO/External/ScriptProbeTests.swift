@@ -5,17 +5,24 @@ import Testing
 
 @testable import FakeConsul
 
-@Suite(.live) struct ScriptProbeTests {
-    private func result(_ arguments: [String], timeout: Duration = .zero, size: Int = 0) throws -> ProbeResult? {
+@Suite(.live)
+struct ScriptProbeTests {
+    private func result(
+        _ arguments: [String],
+        timeout: Duration = .zero,
+        size: Int = 0
+    ) throws -> ProbeResult? {
         try ProbeBench().result(
-            of: ProbeRequest(kind: .script(arguments: arguments), timeout: timeout, outputMaxSize: size))
+            of: ProbeRequest(kind: .script(arguments: arguments), timeout: timeout, outputMaxSize: size)
+        )
     }
 
     @Test(arguments: [(0, HealthStatus.passing), (1, .warning), (2, .critical), (255, .critical)])
     func status_followsTheExit(_ code: Int, _ status: HealthStatus) throws {
         try expectEqual(
             result(["sh", "-c", "echo out; echo err >&2; exit \(code)"]),
-            ProbeResult(status: status, output: "out\nerr\n"))
+            ProbeResult(status: status, output: "out\nerr\n")
+        )
     }
 
     @Test func signal_isCritical() throws {
@@ -29,18 +36,25 @@ import Testing
 
     @Test func script_isKilledWithItsChildren_whenTheTimeIsOver() throws {
         let result = try result(["sh", "-c", "echo begun; sleep 60 & wait"], timeout: .milliseconds(100))
-        expectEqual(result, ProbeResult(status: .critical, output: "Timed out (100ms) running check\n\nbegun\n"))
+        expectEqual(
+            result,
+            ProbeResult(status: .critical, output: "Timed out (100ms) running check\n\nbegun\n")
+        )
     }
 
     @Test func script_isAwaited_whenItClosesItsOutputEarly() throws {
-        try expectEqual(result(["sh", "-c", "exec >/dev/null 2>&1; sleep 0.02; exit 1"])?.status, .warning)
+        try expectEqual(
+            result(["sh", "-c", "exec >/dev/null 2>&1; sleep 0.02; exit 1"])?.status,
+            .warning
+        )
     }
 
     @Test(arguments: [
         (["/no/such"], "fork/exec /no/such: no such file or directory"),
         (["no-such-command"], "exec: \"no-such-command\": executable file not found in $PATH"),
         ([], "need an executable to run"),
-    ]) func failure_isInGosWords(_ arguments: [String], _ words: String) throws {
+    ])
+    func failure_isInGosWords(_ arguments: [String], _ words: String) throws {
         try expectEqual(result(arguments), ProbeResult(status: .critical, output: words))
     }
 }

@@ -13,6 +13,8 @@ enum SocketFamily {
         var sender = SocketAddress()
         var byte: UInt8 = 0
         let count = sender.mutate { recvfrom(descriptor, &byte, 1, 0, $0, $1) }
-        if count >= 0 { _ = sender.withPointer { sendto(descriptor, &byte, 1, 0, $0, $1) } }
+        if count >= 0 {
+            _ = sender.withPointer { sendto(descriptor, &byte, 1, 0, $0, $1) }
+        }
     }
 }

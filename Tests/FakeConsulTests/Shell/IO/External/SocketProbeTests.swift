@@ -5,13 +5,15 @@ import Testing
 
 @testable import FakeConsul
 
-@Suite(.live) struct SocketProbeTests {
+@Suite(.live)
+struct SocketProbeTests {
     @Test func tcp_passes_whenSomethingListens() throws {
         let bench = try ProbeBench()
         let address = "127.0.0.1:\(bench.port)"
         expectEqual(
             bench.result(of: ProbeRequest(kind: .tcp(address: address))),
-            ProbeResult(status: .passing, output: "TCP connect \(address): Success"))
+            ProbeResult(status: .passing, output: "TCP connect \(address): Success")
+        )
     }
 
     @Test func tcp_passes_byName() throws {
@@ -29,7 +31,8 @@ import Testing
         ("[::1:80", "dial tcp: address [::1:80: missing ']' in address"),
         ("127.0.0.1:99999", "dial tcp: address 99999: invalid port"),
         ("127.0.0.1:web", "dial tcp: lookup tcp/web: unknown port"),
-    ]) func tcp_isCritical_inGosWords(_ address: String, _ words: String) throws {
+    ])
+    func tcp_isCritical_inGosWords(_ address: String, _ words: String) throws {
         let bench = try ProbeBench()
         let result = bench.result(of: ProbeRequest(kind: .tcp(address: address)))
         expectEqual(result, ProbeResult(status: .critical, output: words))
@@ -41,7 +44,8 @@ import Testing
         let address = "127.0.0.1:\(echo.port)"
         expectEqual(
             bench.result(of: ProbeRequest(kind: .udp(address: address))),
-            ProbeResult(status: .passing, output: "UDP connect \(address): Success"))
+            ProbeResult(status: .passing, output: "UDP connect \(address): Success")
+        )
     }
 
     @Test func udp_isCritical_whenNobodyIsThere() throws {
@@ -55,7 +59,10 @@ import Testing
     @Test func udp_waitsForEver_whenNothingComesBack() throws {
         let bench = try ProbeBench()
         let echo = try EchoSocket(loop: bench.loop, answers: false)
-        let request = ProbeRequest(kind: .udp(address: "127.0.0.1:\(echo.port)"), timeout: .milliseconds(1))
+        let request = ProbeRequest(
+            kind: .udp(address: "127.0.0.1:\(echo.port)"),
+            timeout: .milliseconds(1)
+        )
         expectNil(bench.result(of: request, within: .milliseconds(20)))
     }
 
@@ -73,6 +80,10 @@ import Testing
             expect(loop.watch(descriptor, self))
         }
 
-        func ready(_ readiness: Readiness) { if answers { SocketFamily.echo(descriptor) } }
+        func ready(_ readiness: Readiness) {
+            if answers {
+                SocketFamily.echo(descriptor)
+            }
+        }
     }
 }

@@ -6,8 +6,13 @@ import Testing
 @testable import FakeConsul
 
 /// Health checks over TLS, of a service with the certificate of `fixtures/tls`.
-@Suite(.live, .enabled(if: TLSFixtures.hasLibrary)) struct TLSProbeTests {
-    private func bench(verifies: Bool = false, agent: String = "client", ca: String = "ca") throws -> ProbeBench {
+@Suite(.live, .enabled(if: TLSFixtures.hasLibrary))
+struct TLSProbeTests {
+    private func bench(
+        verifies: Bool = false,
+        agent: String = "client",
+        ca: String = "ca"
+    ) throws -> ProbeBench {
         let acceptor = try TLSAcceptor(TLSFixtures.settings(verifies: verifies), timeout: .seconds(5))
         let contexts = ProbeTLSContexts { TLSFixtures.settings(agent, ca: ca) }
         return try ProbeBench(tls: acceptor, contexts: contexts)
@@ -35,15 +40,19 @@ import Testing
         let front = "Get \"https://127.0.0.1:\(first.port)/status/200\": "
         let unknown = "tls: failed to verify certificate: x509: certificate signed by unknown authority"
         expectEqual(https(first, ProbeTLS()), ProbeResult(status: .critical, output: front + unknown))
+
         let second = try bench()
         let other = https(second, ProbeTLS(serverName: "other.example", usesAgentTLS: true))?.output
         let words = "x509: certificate is valid for server.dc1.consul, localhost, not other.example"
         expectEqual(other?.contains(words), true)
+
         let third = try bench(verifies: true)
         let refused = https(third, ProbeTLS(skipsVerification: true))?.output
         expectEqual(refused?.hasSuffix("remote error: tls: certificate required"), true)
+
         let fourth = try bench(verifies: true)
         expectEqual(https(fourth, agentTLS)?.status, .passing)
+
         let fifth = try bench(agent: "absent")
         expectEqual(https(fifth, agentTLS)?.output.contains("Failed to load cert/key pair: open "), true)
     }
@@ -59,18 +68,25 @@ import Testing
         let address = "127.0.0.1:\(good.port)"
         expectEqual(
             good.result(of: ProbeRequest(kind: .tcp(address: address, tls: agentTLS))),
-            ProbeResult(status: .passing, output: "TCP+TLS connect \(address): Success"))
+            ProbeResult(status: .passing, output: "TCP+TLS connect \(address): Success")
+        )
+
         let plain = try ProbeBench()
         let request = ProbeRequest(kind: .tcp(address: "127.0.0.1:\(plain.port)", tls: agentTLS))
         expectEqual(
             plain.result(of: request),
-            ProbeResult(status: .critical, output: "tls: first record does not look like a TLS handshake"))
+            ProbeResult(status: .critical, output: "tls: first record does not look like a TLS handshake")
+        )
     }
 
     @Test func http2_isNotOffered_byAServerWithoutIt() throws {
         let one = try bench()
         let ping = one.result(of: ProbeRequest(kind: .h2Ping(address: "127.0.0.1:\(one.port)", tls: agentTLS)))
-        expectEqual(ping?.output, "Failed to dial to 127.0.0.1:\(one.port): remote error: tls: no application protocol")
+        expectEqual(
+            ping?.output,
+            "Failed to dial to 127.0.0.1:\(one.port): remote error: tls: no application protocol"
+        )
+
         let two = try bench()
         let grpc = two.result(of: ProbeRequest(kind: .grpc(target: "127.0.0.1:\(two.port)/x", tls: agentTLS)))
         let words = "authentication handshake failed: remote error: tls: no application protocol"

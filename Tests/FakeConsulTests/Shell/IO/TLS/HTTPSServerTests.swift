@@ -6,12 +6,15 @@ import Testing
 @testable import FakeConsul
 
 /// HTTPS over real sockets.
-@Suite(.live, .enabled(if: TLSFixtures.hasLibrary)) struct HTTPSServerTests {
+@Suite(.live, .enabled(if: TLSFixtures.hasLibrary))
+struct HTTPSServerTests {
     private let get = "GET /a HTTP/1.1\r\nHost: x\r\n\r\n"
 
-    private func server(verifies: Bool = false, timeout: Duration = .seconds(5), maxPerClient: Int = 200) throws
-        -> TestHTTPServer
-    {
+    private func server(
+        verifies: Bool = false,
+        timeout: Duration = .seconds(5),
+        maxPerClient: Int = 200
+    ) throws -> TestHTTPServer {
         let acceptor = try TLSAcceptor(TLSFixtures.settings(verifies: verifies), timeout: timeout)
         return try TestHTTPServer(maxPerClient: maxPerClient, tls: acceptor)
     }
@@ -23,10 +26,12 @@ import Testing
             try client.send(get)
             expect(client.read(until: "GET /a 0"), hasPrefix: "HTTP/1.1 200 OK\r\n")
         }
+
         try client.send("GET /big HTTP/1.1\r\nHost: x\r\n\r\nGET /last HTTP/1.0\r\n\r\n")
         let text = client.readToEnd()
         expectGreaterThan(text.utf8.count, 8 << 20)
         expect(text, hasSuffix: "GET /last 0")
+
         // Its end was said, not just there.
         expectNil(client.failure)
         server.stop()
@@ -46,15 +51,19 @@ import Testing
         let client = try TLSTestClient(port: server.port)
         try client.send("GET /stream HTTP/1.1\r\nHost: x\r\n\r\n")
         expect(client.read(until: "0\r\n\r\n"), contains: "one")
+
         try client.send("GET /park HTTP/1.1\r\nHost: x\r\n\r\n")
         expect(server.eventually { owner, _ in owner.parkedCount == 1 })
+
         _ = server.onLoop { owner, _ in owner.answerParked("woken") }
         expect(client.read(until: "woken"), hasSuffix: "woken")
+
         do {
             let other = try TLSTestClient(port: server.port)
             try other.send("GET /park HTTP/1.1\r\nHost: x\r\n\r\n")
             expect(server.eventually { owner, _ in owner.parkedCount == 1 })
         }
+
         expect(server.eventually { owner, _ in owner.parkedCount == 0 && owner.hungUpCount == 1 })
         server.stop()
     }
@@ -66,10 +75,12 @@ import Testing
             try? client?.send(get)
             expectEqual(client?.readToEnd() ?? "", "")
         }
+
         let client = try TLSTestClient(port: server.port, as: "client")
         try client.send(get)
         expect(client.read(until: "GET /a 0"), hasPrefix: "HTTP/1.1 200 OK\r\n")
         expectEqual(server.handshakeFailures.count, 2)
+
         server.stop()
     }
 
@@ -78,7 +89,10 @@ import Testing
         let client = try TestClient(port: server.port)
         try client.send(get)
         expectEqual(
-            client.readToEnd(), "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n")
+            client.readToEnd(),
+            "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n"
+        )
+
         server.stop()
     }
 
@@ -90,12 +104,17 @@ import Testing
             let noise = (0..<(number * 7)).map { _ in UInt8(random.next() & 0x7f) }
             let head = number % 2 == 0 ? "\u{16}\u{3}\u{1}\u{2}\u{0}" : ""
             try? client.send(head + String(decoding: noise, as: UTF8.self))
-            if number % 3 == 0 { client.reset() }
+
+            if number % 3 == 0 {
+                client.reset()
+            }
         }
+
         let client = try TLSTestClient(port: server.port)
         try client.send(get)
         expect(client.read(until: "GET /a 0"), hasSuffix: "GET /a 0")
         expect(server.eventually { _, http in http.connectionCount == 1 })
+
         server.stop()
     }
 
@@ -104,6 +123,7 @@ import Testing
         let client = try TLSTestClient(port: server.port)
         try client.send("GET /park HTTP/1.1\r\nHost: x\r\n\r\n")
         expect(server.eventually { owner, _ in owner.parkedCount == 1 })
+
         // As in Go, the time runs until the first request.
         let silent = try TestClient(port: server.port)
         let idle = try TLSTestClient(port: server.port)
@@ -111,6 +131,7 @@ import Testing
         expectEqual(idle.readToEnd(), "")
         expectEqual(server.handshakeFailures, ["i/o timeout"])
         expect(server.eventually { owner, http in owner.parkedCount == 1 && http.connectionCount == 1 })
+
         server.stop()
     }
 
@@ -119,12 +140,15 @@ import Testing
         let first = try TLSTestClient(port: server.port)
         try first.send(get)
         expect(first.read(until: "GET /a 0"), hasSuffix: "GET /a 0")
+
         // Only a quick client sees the answer 429 before the connection ends.
         let second = try? TLSTestClient(port: server.port)
         try? second?.send(get)
         expectEqual(second?.readToEnd().contains("GET /a 0") ?? false, false)
+
         try first.send(get)
         expect(first.read(until: "GET /a 0"), hasSuffix: "GET /a 0")
+
         server.stop()
     }
 
@@ -132,12 +156,14 @@ import Testing
         let acceptor = try TLSAcceptor(TLSFixtures.settings(), timeout: .seconds(5))
         let server = try TestHTTPServer(tls: acceptor)
         expectNil(try? TLSTestClient(port: server.port, to: "server2.dc1.consul"))
+
         nonisolated(unsafe) let shared = acceptor
         _ = server.onLoop { _, _ in try? shared.reload(TLSFixtures.settings("server2")) }
         _ = try TLSTestClient(port: server.port, to: "server2.dc1.consul")
         var broken = TLSFixtures.settings("server2")
         broken.keyFile = "/absent"
         #expect(throws: IOError.self) { try acceptor.reload(broken) }
+
         _ = try TLSTestClient(port: server.port, to: "server2.dc1.consul")
         server.stop()
     }

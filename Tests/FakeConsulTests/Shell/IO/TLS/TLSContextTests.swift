@@ -5,27 +5,34 @@ import Testing
 
 @testable import FakeConsul
 
-@Suite(.enabled(if: TLSFixtures.hasLibrary)) struct TLSContextTests {
+@Suite(.enabled(if: TLSFixtures.hasLibrary))
+struct TLSContextTests {
     private func refusal(_ settings: AgentConfiguration.TLS.Listener) -> String {
         do throws(IOError) {
             _ = try TLSContext.server(settings, TLSMaterial(settings))
             return ""
-        } catch { return error.message }
+        } catch {
+            return error.message
+        }
     }
 
     @Test func keyOfAnotherCertificate_isRefused() throws {
         let front = "Failed to load cert/key pair: "
         var settings = TLSFixtures.settings()
         expectEqual(refusal(settings), "")
+
         settings.keyFile = TLSFixtures.path("server2-key.pem")
         expectEqual(refusal(settings), front + "tls: private key does not match public key")
+
         settings.keyFile = TLSFixtures.path("rsa-key.pem")
         expectEqual(refusal(settings), front + "tls: private key type does not match public key type")
+
         let folder = TemporaryDirectory()
         let broken = "-----BEGIN CERTIFICATE-----\nAQID\n-----END CERTIFICATE-----\n"
         settings.certFile = folder.path + "/cert.pem"
         try Files.replace(settings.certFile, with: Array(broken.utf8), syncs: false)
         expectEqual(refusal(settings), front + "x509: malformed certificate")
+
         settings = TLSFixtures.settings()
         settings.keyFile = folder.path + "/key.pem"
         let key = "-----BEGIN PRIVATE KEY-----\nAQID\n-----END PRIVATE KEY-----\n"
@@ -37,15 +44,21 @@ import Testing
         var settings = TLSFixtures.settings()
         for key in ["ECDSA", "RSA"] {
             for cipher in [
-                "CHACHA20_POLY1305_SHA256", "AES_128_CBC_SHA", "AES_128_GCM_SHA256", "AES_256_CBC_SHA",
+                "CHACHA20_POLY1305_SHA256",
+                "AES_128_CBC_SHA",
+                "AES_128_GCM_SHA256",
+                "AES_256_CBC_SHA",
                 "AES_256_GCM_SHA384",
             ] {
                 settings.cipherSuites = ["TLS_ECDHE_\(key)_WITH_\(cipher)"]
                 expectEqual(refusal(settings), "", "\(settings.cipherSuites)")
             }
         }
+
         expectEqual(
-            TLSContext.openSSLName(ofSuite: "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"), "ECDHE-RSA-AES128-GCM-SHA256")
+            TLSContext.openSSLName(ofSuite: "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"),
+            "ECDHE-RSA-AES128-GCM-SHA256"
+        )
     }
 
     @Test func missingLibrary_isReported() {
@@ -53,6 +66,10 @@ import Testing
             Issue.record("there is such a library")
             return
         }
-        expectEqual(failure.message, "TLS needs OpenSSL, and this machine has none: looked for libnothing.so.9")
+
+        expectEqual(
+            failure.message,
+            "TLS needs OpenSSL, and this machine has none: looked for libnothing.so.9"
+        )
     }
 }

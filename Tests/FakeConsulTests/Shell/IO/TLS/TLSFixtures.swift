@@ -10,10 +10,15 @@ enum TLSFixtures {
     /// Whether this machine has a library to speak TLS with.
     static var hasLibrary: Bool { (try? OpenSSL.shared.get()) != nil }
 
-    static func path(_ name: String) -> String { SourceFile.path(of: "fixtures/tls/\(name)") }
+    static func path(_ name: String) -> String {
+        SourceFile.path(of: "fixtures/tls/\(name)")
+    }
 
     static func settings(
-        _ name: String = "server", ca: String = "ca", verifies: Bool = false, least: String = "TLSv1_2"
+        _ name: String = "server",
+        ca: String = "ca",
+        verifies: Bool = false,
+        least: String = "TLSv1_2"
     ) -> AgentConfiguration.TLS.Listener {
         var settings = AgentConfiguration.TLS.Listener()
         settings.caFile = ca.isEmpty ? "" : path("\(ca).pem")
@@ -42,20 +47,28 @@ final class TLSTestClient {
     private(set) var failure: String?
 
     /// - Parameter name: the fixture whose certificate is shown; nil for none.
-    init(port: UInt16, as name: String? = nil, to host: String = "localhost", least: String = "TLSv1_2") throws {
+    init(
+        port: UInt16,
+        as name: String? = nil,
+        to host: String = "localhost",
+        least: String = "TLSv1_2"
+    ) throws {
         socket = try TestClient(port: port)
         var settings = AgentConfiguration.TLS.Listener()
         settings.caFile = TLSFixtures.path("ca.pem")
         settings.minVersion = least
+
         if let name {
             settings.certFile = TLSFixtures.path("\(name).pem")
             settings.keyFile = TLSFixtures.path("\(name)-key.pem")
         }
+
         session = try require(TLSSession.connecting(try .client(settings, verifies: true), to: host))
         while !session.isEstablished, failure == nil {
             try flush()
             guard take() else { throw IOError(failure ?? "the server ended the connection") }
         }
+
         try flush()
     }
 
@@ -64,7 +77,9 @@ final class TLSTestClient {
         try flush()
     }
 
-    private func flush() throws { while try !session.flush(to: socket.descriptor) {} }
+    private func flush() throws {
+        while try !session.flush(to: socket.descriptor) {}
+    }
 
     /// What comes until the server ends the connection, or fails it.
     func readToEnd() -> String {
@@ -81,7 +96,9 @@ final class TLSTestClient {
     private func take() -> Bool {
         guard failure == nil, let bytes = socket.readSome() else { return false }
         let progress = bytes.withUnsafeBytes { session.receive($0) { received += $0 } }
-        if case .failed(let reason) = progress { failure = reason }
+        if case .failed(let reason) = progress {
+            failure = reason
+        }
         return progress == .goesOn
     }
 }

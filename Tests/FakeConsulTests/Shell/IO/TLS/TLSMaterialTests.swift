@@ -10,12 +10,17 @@ struct TLSMaterialTests {
         do throws(IOError) {
             _ = try TLSMaterial(settings)
             return ""
-        } catch { return error.message }
+        } catch {
+            return error.message
+        }
     }
 
-    private func settings(cert: String = "", key: String = "", ca: String = "", caPath: String = "")
-        -> AgentConfiguration.TLS.Listener
-    {
+    private func settings(
+        cert: String = "",
+        key: String = "",
+        ca: String = "",
+        caPath: String = ""
+    ) -> AgentConfiguration.TLS.Listener {
         var settings = AgentConfiguration.TLS.Listener()
         settings.certFile = cert
         settings.keyFile = key
@@ -35,26 +40,37 @@ struct TLSMaterialTests {
 
     @Test func brokenFiles_areRefused_inConsulsWords() throws {
         let front = "Failed to load cert/key pair: "
-        let (cert, key) = (TLSFixtures.path("server.pem"), TLSFixtures.path("server-key.pem"))
+        let cert = TLSFixtures.path("server.pem")
+        let key = TLSFixtures.path("server-key.pem")
         let folder = TemporaryDirectory()
         let empty = folder.path + "/empty"
         try Files.replace(empty, with: Array("nothing of PEM's".utf8), syncs: false)
         expectEqual(
-            refusal(settings(cert: "/absent.pem", key: key)), front + "open /absent.pem: no such file or directory")
+            refusal(settings(cert: "/absent.pem", key: key)),
+            front + "open /absent.pem: no such file or directory"
+        )
         expectEqual(
-            refusal(settings(cert: empty, key: key)), front + "tls: failed to find any PEM data in certificate input")
-        expectEqual(refusal(settings(cert: cert, key: empty)), front + "tls: failed to find any PEM data in key input")
+            refusal(settings(cert: empty, key: key)),
+            front + "tls: failed to find any PEM data in certificate input"
+        )
+        expectEqual(
+            refusal(settings(cert: cert, key: empty)),
+            front + "tls: failed to find any PEM data in key input"
+        )
         expectEqual(
             refusal(settings(cert: key, key: cert)),
             front
                 + "tls: failed to find certificate PEM data in certificate input, but did find a private key; PEM inputs "
-                + "may have been switched")
+                + "may have been switched"
+        )
         expectEqual(
             refusal(settings(cert: cert, key: cert)),
-            front + "tls: found a certificate rather than a key in the PEM for the private key")
+            front + "tls: found a certificate rather than a key in the PEM for the private key"
+        )
         expectEqual(
             refusal(settings(ca: "/absent.pem")),
-            "Error loading from /absent.pem: open /absent.pem: no such file or directory")
+            "Error loading from /absent.pem: open /absent.pem: no such file or directory"
+        )
         expectEqual(refusal(settings(ca: empty)), "failed to parse PEM nothing of PEM's")
         expect(refusal(settings(cert: cert)).isEmpty)
     }
@@ -62,12 +78,14 @@ struct TLSMaterialTests {
     @Test func directory_givesAllItsAuthorities() throws {
         let folder = TemporaryDirectory()
         expectEqual(refusal(settings(caPath: folder.path)), "Error loading from CAPath: no CAs found")
+
         for name in ["ca", "other-ca"] {
             let inner = name == "ca" ? folder.path : folder.path + "/inner"
             try Files.makeDirectories(inner, mode: 0o755)
             let bytes = try require(Files.read(TLSFixtures.path("\(name).pem")))
             try Files.replace(inner + "/\(name).pem", with: bytes, syncs: false)
         }
+
         try expectEqual(TLSMaterial(settings(caPath: folder.path)).authorities.count, 2)
     }
 
@@ -75,8 +93,11 @@ struct TLSMaterialTests {
     @Test func configuration_isRefusedByConsul_forEachMissingFileOnce() throws {
         var configuration = try load(["-dev"]).configuration
         expect(TLSMaterial.refusals(of: configuration).isEmpty)
+
         var settings = AgentConfiguration.TLS.Listener()
-        (settings.caFile, settings.certFile, settings.keyFile) = ("/none/ca.pem", "/none/cert.pem", "/none/key.pem")
+        settings.caFile = "/none/ca.pem"
+        settings.certFile = "/none/cert.pem"
+        settings.keyFile = "/none/key.pem"
         settings.verifyIncoming = true
         configuration.tls = AgentConfiguration.TLS(internalRPC: settings, https: settings, grpc: settings)
         expectEqual(
@@ -84,7 +105,8 @@ struct TLSMaterialTests {
             [
                 "Failed to load cert/key pair: open /none/cert.pem: no such file or directory",
                 "Error loading from /none/ca.pem: open /none/ca.pem: no such file or directory",
-            ])
+            ]
+        )
     }
 
     /// Where the servers hand out certificates, an agent needs none of its own.
@@ -100,12 +122,15 @@ struct TLSMaterialTests {
     @Test func verification_needsAuthorities() {
         var settings = TLSFixtures.settings(ca: "", verifies: true)
         expectEqual(refusal(settings), "VerifyIncoming set but no CA certificates were provided")
+
         settings = TLSFixtures.settings(verifies: true)
         settings.keyFile = ""
         expectEqual(
             refusal(settings),
             "VerifyIncoming requires either a Cert and Key pair in the configuration file, or "
-                + "auto_encrypt/auto_config be enabled")
+                + "auto_encrypt/auto_config be enabled"
+        )
+
         settings = TLSFixtures.settings(ca: "")
         settings.verifyOutgoing = true
         expectEqual(refusal(settings), "VerifyOutgoing set but no CA certificates were provided")

@@ -6,7 +6,8 @@ import Testing
 @testable import FakeConsul
 
 /// Two ends of a connection, without a socket between them.
-@Suite(.enabled(if: TLSFixtures.hasLibrary)) struct TLSSessionTests {
+@Suite(.enabled(if: TLSFixtures.hasLibrary))
+struct TLSSessionTests {
     private final class Pair {
         let client: TLSSession
         let server: TLSSession
@@ -17,19 +18,25 @@ import Testing
         private var taken = (client: 0, server: 0)
 
         init(
-            _ settings: AgentConfiguration.TLS.Listener, client: String? = nil, to host: String = "localhost",
-            least: String = "TLSv1_2", protocols: [String] = []
+            _ settings: AgentConfiguration.TLS.Listener,
+            client: String? = nil,
+            to host: String = "localhost",
+            least: String = "TLSv1_2",
+            protocols: [String] = []
         ) throws {
             var own = AgentConfiguration.TLS.Listener()
             own.caFile = TLSFixtures.path("ca.pem")
             own.minVersion = least
+
             if let client {
                 own.certFile = TLSFixtures.path("\(client).pem")
                 own.keyFile = TLSFixtures.path("\(client)-key.pem")
             }
+
             server = try require(TLSSession.accepting(try .server(settings, TLSMaterial(settings))))
             self.client = try require(
-                TLSSession.connecting(try .client(own, verifies: true), to: host, protocols: protocols))
+                TLSSession.connecting(try .client(own, verifies: true), to: host, protocols: protocols)
+            )
         }
 
         /// Carries bytes from end to end, in pieces, until both are silent.
@@ -39,32 +46,52 @@ import Testing
                 isMoving = false
                 let up = client.output[taken.client...]
                 taken.client += up.count
-                for part in up.split(every: piece) { isMoving = feed(part, to: server, &atServer, &serverFailure) }
+
+                for part in up.split(every: piece) {
+                    isMoving = feed(part, to: server, &atServer, &serverFailure)
+                }
+
                 let down = server.output[taken.server...]
                 taken.server += down.count
-                for part in down.split(every: piece) { isMoving = feed(part, to: client, &atClient, &clientFailure) }
+
+                for part in down.split(every: piece) {
+                    isMoving = feed(part, to: client, &atClient, &clientFailure)
+                }
             }
         }
 
-        private func feed(_ bytes: [UInt8], to end: TLSSession, _ got: inout [UInt8], _ failure: inout String) -> Bool {
+        private func feed(
+            _ bytes: [UInt8],
+            to end: TLSSession,
+            _ got: inout [UInt8],
+            _ failure: inout String
+        ) -> Bool {
             let progress = bytes.withUnsafeBytes { end.receive($0) { got += $0 } }
-            if case .failed(let reason) = progress { failure = reason }
-            if progress == .ended { failure = "ended" }
+            if case .failed(let reason) = progress {
+                failure = reason
+            }
+            if progress == .ended {
+                failure = "ended"
+            }
+
             return true
         }
     }
 
-    @Test(arguments: [1, 7, 100_000]) func bytes_areTransferred_inPiecesOfAnySize(_ piece: Int) throws {
+    @Test(arguments: [1, 7, 100_000])
+    func bytes_areTransferred_inPiecesOfAnySize(_ piece: Int) throws {
         let pair = try Pair(TLSFixtures.settings())
         pair.settle(piece: piece)
         expect(pair.client.isEstablished)
         expect(pair.server.isEstablished)
+
         let large = (0..<40_000).map { UInt8(truncatingIfNeeded: $0 &* 7) }
         pair.client.send(Array("ask".utf8))
         pair.server.send(large)
         pair.settle(piece: piece)
         expectEqual(pair.atServer, Array("ask".utf8))
         expectEqual(pair.atClient, large)
+
         pair.server.sendCloseNotify()
         pair.settle(piece: piece)
         expectEqual(pair.clientFailure, "ended")
@@ -72,7 +99,11 @@ import Testing
     }
 
     @Test func clientWithoutCertificate_isRefused_whereOneIsRequired() throws {
-        let clients = [(nil, "peer did not return a certificate"), ("stranger", "certificate verify failed")]
+        let clients = [
+            (nil, "peer did not return a certificate"),
+            ("stranger", "certificate verify failed"),
+        ]
+
         for (client, reason) in clients {
             let pair = try Pair(TLSFixtures.settings(verifies: true), client: client)
             pair.settle()
@@ -80,6 +111,7 @@ import Testing
             expectEqual(pair.serverFailure, reason)
             expect(pair.clientFailure, contains: "alert")
         }
+
         let pair = try Pair(TLSFixtures.settings(verifies: true), client: "client")
         pair.settle()
         expect(pair.server.isEstablished)
@@ -87,7 +119,13 @@ import Testing
     }
 
     @Test func serverOfAnotherName_isRefusedByTheClient() throws {
-        let hosts = [("localhost", true), ("127.0.0.1", true), ("example.com", false), ("10.0.0.1", false)]
+        let hosts = [
+            ("localhost", true),
+            ("127.0.0.1", true),
+            ("example.com", false),
+            ("10.0.0.1", false),
+        ]
+
         for (host, isItsName) in hosts {
             let pair = try Pair(TLSFixtures.settings(), to: host)
             pair.settle()
@@ -99,6 +137,7 @@ import Testing
         let old = try Pair(TLSFixtures.settings(least: "TLSv1_3"), least: "TLSv1_2")
         old.settle()
         expect(old.server.isEstablished)
+
         var limited = TLSFixtures.settings(least: "TLSv1_3")
         limited.cipherSuites = []
         let pair = try Pair(TLSFixtures.settings(least: "TLS_AUTO"), least: "TLSv1_3")
@@ -137,6 +176,8 @@ import Testing
 
 extension ArraySlice<UInt8> {
     fileprivate func split(every size: Int) -> [[UInt8]] {
-        stride(from: startIndex, to: endIndex, by: size).map { Array(self[$0..<Swift.min($0 + size, endIndex)]) }
+        stride(from: startIndex, to: endIndex, by: size).map {
+            Array(self[$0..<Swift.min($0 + size, endIndex)])
+        }
     }
 }

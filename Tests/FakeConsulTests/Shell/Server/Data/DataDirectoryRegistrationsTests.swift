@@ -11,6 +11,7 @@ struct DataDirectoryRegistrationsTests {
     @Test func files_areNamedByTheHashOfTheID_andComeBack() throws {
         let directory = try DataDirectory(folder.path)
         try expect(directory.registrations().isEmpty)
+
         try directory.carryOut(.write(.services, id: "web", [1]))
         try directory.carryOut(.write(.services, id: "web", [2]))
         try directory.carryOut(.write(.services, id: "a/../b", [3]))
@@ -18,11 +19,14 @@ struct DataDirectoryRegistrationsTests {
         let names = try Files.names(in: folder.path + "/services")
         expectEqual(names.count, 2)
         expect(names, contains: "4b5e57f6eb2f42b9039b3d1e13929295f231749c510cbe341cd68036d9af97e2")
+
         let files = try directory.registrations()
         expectEqual(Set(files[.services].pairs.map(\.value)), [[2], [3]])
+
         // The folder of the states is none of the checks.
         expect(files[.checks].isEmpty)
         expectEqual(files[.checkState].pairs.map(\.value), [[4]])
+
         try directory.carryOut(.remove(.services, id: "web"))
         try directory.carryOut(.remove(.services, id: "web"))
         try expectEqual(directory.registrations()[.services].pairs.map(\.value), [[3]])

@@ -9,7 +9,9 @@ struct DataDirectoryTests {
     private let folder = TemporaryDirectory()
     private static let id = "aaaaaaaa-bbbb-cccc-dddd-eeeeeeeeeeee"
 
-    private func directory() throws -> DataDirectory { try DataDirectory(folder.path + "/data") }
+    private func directory() throws -> DataDirectory {
+        try DataDirectory(folder.path + "/data")
+    }
 
     @Test func nodeID_isMadeOnce() throws {
         let directory = try directory()
@@ -26,9 +28,11 @@ struct DataDirectoryTests {
     }
 
     @Test(arguments: [
-        ("", "uuid string is wrong length"), ("abc\n", "uuid string is wrong length"),
+        ("", "uuid string is wrong length"),
+        ("abc\n", "uuid string is wrong length"),
         ("aaaaaaaabbbbb-cccc-dddd-eeeeeeeeeeee", "uuid is improperly formatted"),
-    ]) func nodeID_thatIsNone_isRefused(_ content: String, _ reason: String) throws {
+    ])
+    func nodeID_thatIsNone_isRefused(_ content: String, _ reason: String) throws {
         let directory = try directory()
         folder.write(Array(content.utf8), to: "data/node-id")
         let path = folder.path + "/data/node-id"
@@ -40,6 +44,7 @@ struct DataDirectoryTests {
     @Test func raft_isKeptBelowTheDirectory() throws {
         let directory = try directory()
         try expect(directory.openRaft().isEmpty)
+
         try directory.keep(.append(DurableRecord.vote(term: 2, votedFor: nil).binaryForm))
         try directory.flush()
         directory.close()

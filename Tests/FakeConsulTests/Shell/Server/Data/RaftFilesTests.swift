@@ -16,7 +16,12 @@ struct RaftFilesTests {
 
     private func snapshot(at index: LogIndex) -> [UInt8] {
         let mark = SnapshotMark(
-            index: index, term: 1, configuration: LogEntryBinaryTests.configuration, configurationIndex: 1)
+            index: index,
+            term: 1,
+            configuration: LogEntryBinaryTests.configuration,
+            configurationIndex: 1
+        )
+
         let test = TestStore()
         test.set("in-snapshot", at: index)
         return DurableSnapshot(mark: mark, state: test.store.snapshot).binaryForm
@@ -30,7 +35,9 @@ struct RaftFilesTests {
     /// A log of three entries.
     private func fill() throws {
         let (files, _) = try open()
-        for index in 1...3 as ClosedRange<LogIndex> { try files.keep(entry(index)) }
+        for index in 1...3 as ClosedRange<LogIndex> {
+            try files.keep(entry(index))
+        }
         try files.flush()
         files.close()
     }
@@ -39,21 +46,26 @@ struct RaftFilesTests {
         do {
             _ = try open()
             return nil
-        } catch { return (error as? IOError)?.message }
+        } catch {
+            return (error as? IOError)?.message
+        }
     }
 
     @Test func newDirectory_isEmpty_andWhatIsWrittenComesBack() throws {
         let (files, state) = try open()
         expect(state.isEmpty)
+
         try files.keep(.append(DurableRecord.vote(term: 4, votedFor: ServerID("x")).binaryForm))
         try files.keep(entry(1))
         expectEqual(folder.content("log"), RaftFiles.logHeader)
+
         try files.flush()
         files.close()
         let (again, kept) = try open()
         expectEqual(kept.raft.term, 4)
         expectEqual(kept.raft.votedFor, ServerID("x"))
         expectEqual(kept.raft.log.lastIndex, 1)
+
         try again.keep(entry(2))
         try again.flush()
         again.close()
@@ -67,6 +79,7 @@ struct RaftFilesTests {
         let (files, state) = try open()
         expectEqual(state.raft.log.lastIndex, 2)
         expectGreaterThan(files.cutBytes, 0)
+
         try files.keep(entry(3))
         try files.flush()
         files.close()
@@ -97,6 +110,7 @@ struct RaftFilesTests {
         try fill()
         let (files, _) = try open()
         guard case .append(let record) = entry(4) else { return }
+
         try files.keep(.replace(snapshot: snapshot(at: 3), records: [record]))
         try files.keep(entry(5))
         try files.flush()
@@ -131,8 +145,10 @@ struct RaftFilesTests {
         let good = folder.content("snapshot")
         folder.write(good.dropLast(3), to: "snapshot")
         expectEqual(refusal(), "\(folder.path)/snapshot is damaged: its checksum is wrong")
+
         try Files.remove(folder.path + "/snapshot")
         expectEqual(refusal(), "\(folder.path)/log is damaged: the entries from 1 to 9 are missing")
+
         folder.write(good, to: "snapshot")
         try Files.remove(folder.path + "/log")
         expectEqual(refusal(), "\(folder.path)/log is missing")
@@ -148,9 +164,12 @@ struct RaftFilesTests {
     /// A child process has all open files until it runs its command.
     @Test func directory_isFree_evenIfAChildProcessIsStarting() throws {
         let (files, _) = try open()
-        var (lock, other) = (stat(), stat())
+        var lock = stat()
+        var other = stat()
         try require(stat(folder.path + "/lock", &lock) == 0)
-        let descriptors = (0..<Int32(1 << 16)).filter { fstat($0, &other) == 0 && other.st_ino == lock.st_ino }
+        let descriptors = (0..<Int32(1 << 16)).filter {
+            fstat($0, &other) == 0 && other.st_ino == lock.st_ino
+        }
         let inherited = dup(try require(descriptors.first))
         defer { closeDescriptor(inherited) }
         files.close()

@@ -12,7 +12,9 @@ final class TemporaryDirectory {
         try? FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
     }
 
-    deinit { try? FileManager.default.removeItem(atPath: path) }
+    deinit {
+        try? FileManager.default.removeItem(atPath: path)
+    }
 
     func content(_ name: String) -> [UInt8] {
         [UInt8](FileManager.default.contents(atPath: path + "/" + name) ?? Data())

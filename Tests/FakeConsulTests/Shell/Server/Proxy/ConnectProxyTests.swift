@@ -10,7 +10,8 @@ import Testing
 /// Consul's built-in proxy, run by the built command: `web` reaches the application of `db` through two of them.
 ///
 /// The application is the agent itself, because it answers, waits and hangs up as it is asked to.
-@Suite(.live, .serialized, .enabled(if: TLSFixtures.hasLibrary)) final class ConnectProxyTests {
+@Suite(.live, .serialized, .enabled(if: TLSFixtures.hasLibrary))
+final class ConnectProxyTests {
     private let consul: FakeConsul
     /// The local port at which `web` reaches `db`.
     private let port: UInt16
@@ -26,15 +27,20 @@ import Testing
              "Port": \(ports[1]), "Proxy": {"DestinationServiceName": "db", "DestinationServiceID": "db-1",
              "LocalServiceAddress": "\(host)", "LocalServicePort": \(application)}}
             """
+
         let answer = await consul.send("PUT", "/v1/agent/service/register", body: Array(proxy.utf8))
         try require(answer.status == 200, "\(answer.text)")
         let options = [
             ["-sidecar-for=db-1"],
             [
-                "-service=web", "-upstream=db:\(port)", "-register", "-listen=127.0.0.1:\(ports[2])",
+                "-service=web",
+                "-upstream=db:\(port)",
+                "-register",
+                "-listen=127.0.0.1:\(ports[2])",
                 "-service-addr=127.0.0.1:1",
             ],
         ]
+
         proxies = try options.map { [address = consul.address] options in
             let process = Process()
             process.executableURL = URL(fileURLWithPath: BuiltCommand.path)
@@ -43,20 +49,29 @@ import Testing
             try process.run()
             return process
         }
+
         try await consul.wait(until: "web reaches db", within: .seconds(30)) {
             try ask("/v1/status/leader").contains("200 OK")
         }
     }
 
-    deinit { for proxy in proxies { proxy.terminate() } }
+    deinit {
+        for proxy in proxies {
+            proxy.terminate()
+        }
+    }
 
     /// Ports below those that the system hands out, so that nobody else gets them before the proxies do.
     private static var freePorts: some Sequence<UInt16> {
-        (20_000..<30_000).shuffled().lazy.map { UInt16($0) }.filter { port in
-            guard let descriptor = try? ListenAddress.tcp(ip: "127.0.0.1", port: port).open() else { return false }
-            closeDescriptor(descriptor)
-            return true
-        }
+        (20_000..<30_000).shuffled().lazy
+            .map { UInt16($0) }
+            .filter { port in
+                guard let descriptor = try? ListenAddress.tcp(ip: "127.0.0.1", port: port).open() else {
+                    return false
+                }
+                closeDescriptor(descriptor)
+                return true
+            }
     }
 
     /// Sends a request to `db`, and returns everything until the connection ends.
@@ -67,6 +82,7 @@ import Testing
         let answer = client.readToEnd()
         var byte: UInt8 = 0
         expectEqual(recv(client.descriptor, &byte, 1, 0), 0, "the connection is still open")
+
         return answer
     }
 
@@ -79,7 +95,10 @@ import Testing
     }
 
     @Test func application_seesTheHangUp_ofItsClient() async throws {
-        func query() async -> JournalEntry? { await consul.journal.entries().last { $0.path == "/v1/kv/none" } }
+        func query() async -> JournalEntry? {
+            await consul.journal.entries().last { $0.path == "/v1/kv/none" }
+        }
+
         var client: TestClient? = try TestClient(port: port)
         try client?.send("GET /v1/kv/none?index=1000000&wait=9m HTTP/1.1\r\nHost: db\r\n\r\n")
         try await consul.wait(until: "the query waits", within: .seconds(60)) { await query() != nil }

@@ -7,7 +7,8 @@ import Testing
 @testable import FakeConsul
 
 /// Several processes that are one cluster. Here, each has a thread of its own in place of a process.
-@Suite(.live, .serialized) struct SharingTests {
+@Suite(.live, .serialized)
+struct SharingTests {
     private final class Member: @unchecked Sendable {
         let process: AgentProcess
         let gossip: String
@@ -15,10 +16,18 @@ import Testing
         init(_ name: String, at port: Int, joining contact: String?, flags: [String] = []) throws {
             gossip = "127.0.0.1:\(port)"
             let all = [
-                "-node=\(name)", "-bind=127.0.0.1", "-http-port=0", "-dns-port=-1", "-grpc-port=-1",
-                "-server-port=\(port + 1)", "-serf-lan-port=\(port)", "-serf-wan-port=-1",
-                "-hcl=performance { raft_multiplier = 1 }", "-hcl=log_level = \"error\"",
+                "-node=\(name)",
+                "-bind=127.0.0.1",
+                "-http-port=0",
+                "-dns-port=-1",
+                "-grpc-port=-1",
+                "-server-port=\(port + 1)",
+                "-serf-lan-port=\(port)",
+                "-serf-wan-port=-1",
+                "-hcl=performance { raft_multiplier = 1 }",
+                "-hcl=log_level = \"error\"",
             ]
+
             let configuration = try load(all + flags + (contact.map { ["-retry-join=\($0)"] } ?? [])).configuration
             process = try AgentProcess(configuration) { configuration }
             process.loop.startThread()
@@ -30,6 +39,7 @@ import Testing
                 process.host.close()
                 isClosed.put(true)
             }
+
             _ = isClosed.take()
             process.loop.stop()
         }
@@ -40,16 +50,21 @@ import Testing
             let client = try TestClient(port: try require(address.split(separator: ":").last.flatMap { UInt16($0) }))
             try client.send(
                 "\(line) HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Length: \(body.utf8.count)\r\n\r\n"
-                    + body)
+                    + body
+            )
+
             return client.readToEnd().split(separator: "\r\n\r\n").dropFirst().joined()
         }
 
         func waitFor(_ answer: String, to line: String, isThere: Bool = true) throws {
             for _ in 0..<200 {
                 // A process refuses connections while it enters another world.
-                if (try? ask(line))?.contains(answer) == isThere { return }
+                if (try? ask(line))?.contains(answer) == isThere {
+                    return
+                }
                 usleep(100_000)
             }
+
             Issue.record("\(line) \(isThere ? "lacks" : "still has") \(answer): \(try ask(line))")
         }
     }
@@ -57,66 +72,110 @@ import Testing
     private func servers(from port: Int) throws -> [Member] {
         try (0..<3).map { number in
             try Member(
-                "p\(number)", at: port + 10 * number, joining: "127.0.0.1:\(port)",
-                flags: ["-server", "-bootstrap-expect=3", "-data-dir=\(TemporaryDirectory().path)"])
+                "p\(number)",
+                at: port + 10 * number,
+                joining: "127.0.0.1:\(port)",
+                flags: ["-server", "-bootstrap-expect=3", "-data-dir=\(TemporaryDirectory().path)"]
+            )
         }
     }
 
     @Test func threeProcesses_areOneCluster_andOutliveTheLossOfOne() throws {
         let members = try servers(from: 28_300)
-        for member in members { try member.waitFor("127.0.0.1", to: "GET /v1/status/leader") }
+        for member in members {
+            try member.waitFor("127.0.0.1", to: "GET /v1/status/leader")
+        }
+
         try expectEqual(members[0].ask("PUT /v1/kv/a", "1"), "true")
         try expectEqual(members[2].ask("GET /v1/kv/a?raw"), "1")
+
         members[0].stop()
         try members[1].waitFor("true", to: "PUT /v1/kv/b")
         try members[2].waitFor("1", to: "GET /v1/kv/a?raw")
+
         // It is critical only until autopilot removes it.
         try members[2].waitFor("p0", to: "GET /v1/health/state/passing", isThere: false)
         // One of them may be an event behind for a moment.
         let agree = try (0..<50).contains { _ in
             usleep(20_000)
-            return try Set(members[1...].map { try $0.ask("GET /sim/v1/trace?lines=0", isControl: true) }).count == 1
+            return try Set(
+                members[1...].map {
+                    try $0.ask("GET /sim/v1/trace?lines=0", isControl: true)
+                }
+            ).count == 1
         }
         expect(agree)
-        for member in members[1...] { member.stop() }
+
+        for member in members[1...] {
+            member.stop()
+        }
     }
 
     @Test func resetAndReload_concernTheWholeCluster() throws {
         let members = try servers(from: 28_900)
-        for member in members { try member.waitFor("127.0.0.1", to: "GET /v1/status/leader") }
+        for member in members {
+            try member.waitFor("127.0.0.1", to: "GET /v1/status/leader")
+        }
+
         try members[0].waitFor("true", to: "PUT /v1/kv/a")
         try expect(members[1].ask("PUT /v1/agent/reload").isEmpty)
         try expect(members[2].ask("POST /sim/v1/reset", isControl: true), contains: "now")
+
         for member in members {
             // The others start anew a moment later.
-            for _ in 0..<50 where try !member.ask("GET /v1/kv/a?stale").isEmpty { usleep(100_000) }
+            for _ in 0..<50 where try !member.ask("GET /v1/kv/a?stale").isEmpty {
+                usleep(100_000)
+            }
             try expect(member.ask("GET /v1/kv/a?stale").isEmpty)
         }
+
         try members[1].waitFor("true", to: "PUT /v1/kv/b")
         try members[2].waitFor("\"b\"", to: "GET /v1/kv/?keys")
-        for member in members { member.stop() }
+
+        for member in members {
+            member.stop()
+        }
     }
 
     @Test func agentWithInstances_staysAlone() throws {
         let server = try Member("s", at: 28_520, joining: nil, flags: ["-dev"])
-        let client = try Member("c", at: 28_530, joining: nil, flags: ["-data-dir=\(TemporaryDirectory().path)"])
+        let client = try Member(
+            "c",
+            at: 28_530,
+            joining: nil,
+            flags: ["-data-dir=\(TemporaryDirectory().path)"]
+        )
+
         let scale = #"{"kind":"scale","service":"web","count":1}"#
         try expect(server.ask("POST /sim/v1/faults", scale, isControl: true), contains: "scale")
         try expect(!client.ask("PUT /v1/agent/join/\(server.gossip)").isEmpty)
-        try expect(server.ask("PUT /v1/agent/join/\(client.gossip)"), contains: "an agent with instances cannot join")
+        try expect(
+            server.ask("PUT /v1/agent/join/\(client.gossip)"),
+            contains: "an agent with instances cannot join"
+        )
         try expect(server.ask("GET /sim/v1/instances", isControl: true), contains: "web-1")
-        for member in [server, client] { member.stop() }
+
+        for member in [server, client] {
+            member.stop()
+        }
     }
 
     @Test func loneServer_keepsItsData_whenAClientJoins() throws {
         let server = try Member("s", at: 28_400, joining: nil, flags: ["-dev"])
         try server.waitFor("true", to: "PUT /v1/kv/a")
-        let client = try Member("c", at: 28_410, joining: nil, flags: ["-data-dir=\(TemporaryDirectory().path)"])
+        let client = try Member(
+            "c",
+            at: 28_410,
+            joining: nil,
+            flags: ["-data-dir=\(TemporaryDirectory().path)"]
+        )
         try expect(client.ask("PUT /v1/agent/join/127.0.0.1:1"), contains: "connection refused")
         try expect(client.ask("PUT /v1/agent/join/\(server.gossip)").isEmpty)
+
         // Both know each other once the request to join is answered.
         try expect(server.ask("GET /v1/agent/members"), contains: #""c""#)
         try expect(client.ask("GET /v1/agent/members"), contains: #""s""#)
+
         try client.waitFor("\"a\"", to: "GET /v1/kv/a")
         client.stop()
         server.stop()
@@ -126,12 +185,24 @@ import Testing
         let wan = ["-serf-wan-port=28102", "-retry-join-wan=127.0.0.1:28122", "-retry-interval-wan=1s"]
         let server = try Member("server", at: 28_100, joining: nil, flags: ["-dev"] + wan)
         let client = try Member(
-            "client", at: 28_110, joining: server.gossip, flags: ["-data-dir=\(TemporaryDirectory().path)"])
+            "client",
+            at: 28_110,
+            joining: server.gossip,
+            flags: ["-data-dir=\(TemporaryDirectory().path)"]
+        )
+
         try server.waitFor("client", to: "GET /v1/catalog/nodes")
         let other = try Member(
-            "other", at: 28_120, joining: nil, flags: ["-dev", "-datacenter=dc2", "-serf-wan-port=28122"])
+            "other",
+            at: 28_120,
+            joining: nil,
+            flags: ["-dev", "-datacenter=dc2", "-serf-wan-port=28122"]
+        )
+
         try server.waitFor("dc2", to: "GET /v1/catalog/datacenters")
-        for member in [server, client, other] { member.stop() }
+        for member in [server, client, other] {
+            member.stop()
+        }
     }
 
     @Test func blockingQuery_goesOn_whenAClientJoins() throws {
@@ -147,30 +218,51 @@ import Testing
         try server.waitFor(#""c""#, to: "GET /v1/agent/members")
         try expect(server.ask("PUT /v1/kv/a", "changed"), hasPrefix: "true")
         expectEqual(answer.take(), "changed")
+
         client.stop()
         server.stop()
     }
 
     @Test func command_isRunByItsProcessOnly() throws {
-        let server = try Member("s", at: 28_200, joining: nil, flags: ["-dev", "-hcl=disable_remote_exec = false"])
+        let server = try Member(
+            "s",
+            at: 28_200,
+            joining: nil,
+            flags: ["-dev", "-hcl=disable_remote_exec = false"]
+        )
+
         let folder = TemporaryDirectory()
-        let client = try Member("c", at: 28_210, joining: server.gossip, flags: ["-data-dir=\(folder.path)"])
+        let client = try Member(
+            "c",
+            at: 28_210,
+            joining: server.gossip,
+            flags: ["-data-dir=\(folder.path)"]
+        )
+
         try server.waitFor(#""c""#, to: "GET /v1/agent/members")
         let session = try require(server.ask("PUT /v1/session/create").firstMatch(of: /"ID": ?"(.+?)"/)).1
         let key = "/v1/kv/_rexec/\(session)"
         let job = #"{"Command": "echo run >> \#(folder.path)/runs", "Wait": 1000000000}"#
         try expect(server.ask("PUT \(key)/job?acquire=\(session)", job), hasPrefix: "true")
-        _ = try server.ask("PUT /v1/event/fire/_rexec", #"{"Prefix": "_rexec", "Session": "\#(session)"}"#)
+
+        _ = try server.ask(
+            "PUT /v1/event/fire/_rexec",
+            #"{"Prefix": "_rexec", "Session": "\#(session)"}"#
+        )
+
         try server.waitFor("0", to: "GET \(key)/s/exit?raw")
         // The other process has got the same order, and would be done by now.
         usleep(300_000)
         expectEqual(folder.content("runs"), Array("run\n".utf8))
+
         client.stop()
         server.stop()
     }
 
     @Test func clustersOfTwoProcesses_canBePeered() throws {
-        let flags = { (name: String, port: Int) in ["-dev", "-datacenter=\(name)", "-grpc-tls-port=\(port)"] }
+        let flags = { (name: String, port: Int) in
+            ["-dev", "-datacenter=\(name)", "-grpc-tls-port=\(port)"]
+        }
         let first = try Member("a", at: 28_800, joining: nil, flags: flags("dc1", 28_803))
         let second = try Member("b", at: 28_810, joining: nil, flags: flags("dc2", 28_813))
         try first.waitFor("true", to: "PUT /v1/kv/a")
@@ -178,11 +270,14 @@ import Testing
         let token = try first.ask("POST /v1/peering/token", #"{"PeerName": "second"}"#)
         let order = token.replacingOccurrences(of: "{", with: #"{"PeerName": "first", "#)
         try expect(second.ask("POST /v1/peering/establish", order), hasPrefix: "{}")
+
         try second.waitFor(#""State": "ACTIVE""#, to: "GET /v1/peering/first")
         try first.waitFor(#""State": "ACTIVE""#, to: "GET /v1/peering/second")
+
         // They share nothing else.
         try expect(!second.ask("GET /v1/catalog/datacenters").contains("dc1"))
         try expect(second.ask("GET /v1/kv/a").isEmpty)
+
         first.stop()
         second.stop()
     }
@@ -198,6 +293,7 @@ import Testing
             host.loop.later { name.put(host.ownAgent(0).identity.nodeName) }
         }
         expectEqual(name.take(), "m")
+
         member.stop()
     }
 

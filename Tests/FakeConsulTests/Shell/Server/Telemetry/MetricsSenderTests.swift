@@ -5,7 +5,8 @@ import Testing
 
 @testable import FakeConsul
 
-@Suite(.live) struct MetricsSenderTests {
+@Suite(.live)
+struct MetricsSenderTests {
     /// Takes datagrams, or what comes over one connection.
     private final class Collector: ReadinessHandler {
         private(set) var text = ""
@@ -18,17 +19,21 @@ import Testing
         init(_ loop: EventLoop, isStream: Bool) throws {
             self.loop = loop
             self.isStream = isStream
+
             if isStream {
                 descriptor = try ListenAddress.tcp(ip: "127.0.0.1", port: 0).open()
             } else {
                 descriptor = try Sockets.open(SocketFamily.ipv4, .datagram)
                 try Sockets.bind(descriptor, to: try require(SocketAddress(ip: "127.0.0.1", port: 0)))
             }
+
             port = SocketAddress(boundTo: descriptor)?.port ?? 0
             _ = loop.watch(descriptor, self)
         }
 
-        deinit { closeDescriptor(descriptor) }
+        deinit {
+            closeDescriptor(descriptor)
+        }
 
         func ready(_ readiness: Readiness) {
             var from = SocketAddress()
@@ -36,9 +41,12 @@ import Testing
                 connection = accepted
                 _ = loop.watch(accepted, self)
             }
+
             var room = [UInt8](repeating: 0, count: 65536)
             let source = isStream ? connection : descriptor
-            while let count = try? room.withUnsafeMutableBytes({ try Sockets.receive(source, into: $0) }), count > 0 {
+            while let count = try? room.withUnsafeMutableBytes({ try Sockets.receive(source, into: $0) }),
+                count > 0
+            {
                 text += String(decoding: room.prefix(count), as: UTF8.self)
             }
         }
@@ -47,21 +55,34 @@ import Testing
     @Test func counters_andGauges_reachTheirCollectors() throws {
         let loop = EventLoop()
         let collectors = [
-            try Collector(loop, isStream: false), try Collector(loop, isStream: true),
+            try Collector(loop, isStream: false),
+            try Collector(loop, isStream: true),
             try Collector(loop, isStream: false),
         ]
+
         let hcl = """
             telemetry { statsd_address = "127.0.0.1:\(collectors[0].port)"
               statsite_address = "127.0.0.1:\(collectors[1].port)" dogstatsd_addr = "127.0.0.1:\(collectors[2].port)"
               dogstatsd_tags = ["env:test"] disable_hostname = true }
             """
+
         let configuration = try load(["-dev", "-hcl=\(hcl)"]).configuration
         let host = Host(loop: loop, plan: WorldPlan(configuration, seed: 1))
         host.startAuditAndMetrics(configuration)
         let request = try require(Request(method: "GET", target: "/v1/kv/a", headers: [], body: []))
         host.send(request) { _ in }
-        let isDone = { collectors.allSatisfy { $0.text.contains("api.http") && $0.text.contains("server.isLeader") } }
-        func look() { if isDone() { loop.stop() } else { loop.schedule(after: .milliseconds(2), look) } }
+        let isDone = {
+            collectors.allSatisfy { $0.text.contains("api.http") && $0.text.contains("server.isLeader") }
+        }
+
+        func look() {
+            if isDone() {
+                loop.stop()
+            } else {
+                loop.schedule(after: .milliseconds(2), look)
+            }
+        }
+
         look()
         loop.schedule(after: .seconds(5)) { loop.stop() }
         loop.run()
@@ -69,6 +90,7 @@ import Testing
         expect(collectors[0].text, contains: "consul.raft.peers:1.000000|g\n")
         expect(collectors[1].text, contains: "consul.api.http.GET.v1_kv_:")
         expect(collectors[2].text, contains: "|ms|#env:test,method:GET,path:v1_kv_\n")
+
         host.close()
     }
 }

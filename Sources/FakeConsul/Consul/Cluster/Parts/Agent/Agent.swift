@@ -12,6 +12,7 @@
     /// The agent's unique name in the cluster, such as `s1`, `c2` or `s1.dc2`. A single agent has its node's name.
     var name: String
     var identity: AgentIdentity
+
     var configuration: AgentConfiguration {
         didSet {
             requests = RequestSettings(configuration)
@@ -21,6 +22,7 @@
             metrics.adopt(configuration)
         }
     }
+
     /// Counts the changes of the configuration, so that caches of derived values notice them.
     private(set) var configurationVersion = 0
     private(set) var requests: RequestSettings
@@ -50,6 +52,7 @@
         let name = configuration.facts.hostName
         return configuration.simulation.isCluster || name.isEmpty ? identity.nodeName : name
     }
+
     /// The part of the agent in its log: `agent.server` or `agent.client`.
     var kind: String { identity.isServer ? "server" : "client" }
     var isLeader: Bool { server?.isLeader ?? false }
@@ -58,7 +61,11 @@
     var isInPrimaryDatacenter: Bool { configuration.identity.isInPrimaryDatacenter }
 
     init(
-        number: Int, identity: AgentIdentity, configuration: AgentConfiguration, server: Server?, random: SeededRandom,
+        number: Int,
+        identity: AgentIdentity,
+        configuration: AgentConfiguration,
+        server: Server?,
+        random: SeededRandom,
         startingAt now: Instant
     ) {
         self.number = number
@@ -100,15 +107,24 @@
 
 extension Machines {
     /// Schedules work for an agent's process. The work is dropped if that process has ended by then.
-    @discardableResult func later(_ delay: Duration, at agent: Agent, _ work: @escaping () -> Void) -> EventID {
+    @discardableResult
+    func later(_ delay: Duration, at agent: Agent, _ work: @escaping () -> Void) -> EventID {
         let incarnation = agent.incarnation
-        return schedule(at: now + delay, on: agent.machine) { if agent.incarnation == incarnation { work() } }
+        return schedule(at: now + delay, on: agent.machine) {
+            if agent.incarnation == incarnation {
+                work()
+            }
+        }
     }
 
     /// Does the same for a timer, which fires before a resumed process handles any request.
     func setTimer(after delay: Duration, at agent: Agent, _ work: @escaping () -> Void) -> EventID {
         let incarnation = agent.incarnation
-        return setTimer(at: now + delay, on: agent.machine) { if agent.incarnation == incarnation { work() } }
+        return setTimer(at: now + delay, on: agent.machine) {
+            if agent.incarnation == incarnation {
+                work()
+            }
+        }
     }
 }
 
@@ -170,8 +186,12 @@ final class AgentMemory {
     var remoteExec: RemoteExec?
     var coordinates: CoordinateUpdates?
 
-    init(of identity: AgentIdentity, _ configuration: AgentConfiguration, random: SeededRandom, startingAt now: Instant)
-    {
+    init(
+        of identity: AgentIdentity,
+        _ configuration: AgentConfiguration,
+        random: SeededRandom,
+        startingAt now: Instant
+    ) {
         tokens = configuration.acl.tokens
         local = LocalAgent(node: identity.node, settings: LocalSettings(configuration), random: random)
         local.tokens = tokens
@@ -231,11 +251,15 @@ struct RequestSettings: Sendable {
     }
 
     /// Returns true if requests to the path are rejected (`http_config.block_endpoints`).
-    func blocks(_ path: [UInt8]) -> Bool { blockedPrefixes.contains { path.starts(with: $0) } }
+    func blocks(_ path: [UInt8]) -> Bool {
+        blockedPrefixes.contains { path.starts(with: $0) }
+    }
 
     /// Returns true if a client, given as `ip:port`, may write (`http_config.allow_write_http_from`).
     func allowsWrites(from client: String) -> Bool {
-        if writers.isEmpty { return true }
+        if writers.isEmpty {
+            return true
+        }
         guard let address = IPAddress(String(Request.host(of: client))) else { return false }
         return writers.contains { $0.contains(address) }
     }

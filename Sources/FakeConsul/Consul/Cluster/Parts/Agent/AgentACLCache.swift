@@ -7,7 +7,9 @@ struct AgentACLCache: Sendable, ACLSource {
         var value: Value?
         var heardAt: Instant
 
-        func isFresh(at now: Instant, for ttl: Duration) -> Bool { now - heardAt < ttl }
+        func isFresh(at now: Instant, for ttl: Duration) -> Bool {
+            now - heardAt < ttl
+        }
     }
 
     private var tokens: [KVKey: Entry<ACLToken>] = [:]
@@ -29,25 +31,35 @@ struct AgentACLCache: Sendable, ACLSource {
     /// Returns a token from the cache or from a server. Returns nil if no server is reachable and the cache cannot
     /// help.
     mutating func token(
-        _ secret: String, _ settings: ACLSettings, at now: Instant, from store: StateStore?, _ metrics: inout Metrics
+        _ secret: String,
+        _ settings: ACLSettings,
+        at now: Instant,
+        from store: StateStore?,
+        _ metrics: inout Metrics
     ) throws(ConsulError) -> ACLToken? {
         let known = tokens[KVKey(secret)]
         if let known, let token = known.value, now - known.heardAt <= settings.tokenTTL {
             metrics.count(.aclCacheHit, at: now)
             return try token.unexpired(at: now)
         }
+
         metrics.count(.aclCacheMiss, at: now)
         guard let store else {
             guard settings.extendsCache, let token = known?.value else { return nil }
             keep(token, at: now)
             return try token.unexpired(at: now)
         }
-        guard let token = store.acl.token(secret: secret)?.known(to: settings.release), !token.isExpired(at: now) else {
+        guard let token = store.acl.token(secret: secret)?.known(to: settings.release),
+            !token.isExpired(at: now)
+        else {
             tokens[KVKey(secret)] = nil
             // The expired entry applies once more, while the agent asks the servers in the background.
-            if settings.isAsynchronous, let token = known?.value { return try token.unexpired(at: now) }
+            if settings.isAsynchronous, let token = known?.value {
+                return try token.unexpired(at: now)
+            }
             throw .aclNotFound
         }
+
         keep(token, at: now)
         return settings.isAsynchronous ? try (known?.value ?? token).unexpired(at: now) : token
     }
@@ -59,15 +71,21 @@ struct AgentACLCache: Sendable, ACLSource {
 
     /// Returns the permissions of a token in the agent's datacenter, from the cache or from a server.
     mutating func authorizer(
-        of token: ACLToken?, in datacenter: String, _ settings: ACLSettings, at now: Instant, from store: StateStore?
+        of token: ACLToken?,
+        in datacenter: String,
+        _ settings: ACLSettings,
+        at now: Instant,
+        from store: StateStore?
     ) -> Authorizer {
         guard let token, refresh(token, settings, at: now, from: store) else {
             return Authorizer(accessorID: "primary-dc-down", fallback: settings.down)
         }
+
         let fallback = settings.fallback
         if let known = authorizers[token.key], known.token == token, known.fallback == fallback {
             return known.authorizer
         }
+
         let authorizer = token.authorizer(from: self, in: datacenter, fallback: fallback)
         Self.makeRoom(in: &authorizers)
         authorizers[token.key] = Known(token: token, fallback: fallback, authorizer: authorizer)
@@ -75,28 +93,52 @@ struct AgentACLCache: Sendable, ACLSource {
     }
 
     /// Refreshes the roles and policies of a token. Returns false if no server is reachable and the cache cannot help.
-    private mutating func refresh(_ token: ACLToken, _ settings: ACLSettings, at now: Instant, from store: StateStore?)
-        -> Bool
-    {
+    private mutating func refresh(
+        _ token: ACLToken,
+        _ settings: ACLSettings,
+        at now: Instant,
+        from store: StateStore?
+    ) -> Bool {
         let hasRoles = Self.refresh(
-            &roles, of: token.roles, for: settings.roleTTL, settings, at: now, &authorizers, from: store
+            &roles,
+            of: token.roles,
+            for: settings.roleTTL,
+            settings,
+            at: now,
+            &authorizers,
+            from: store
         ) { $0.role(withID: $1)?.known(to: settings.release) }
+
         guard hasRoles else { return false }
+
         let inherited = token.roles.compactMap { role(withID: $0.id) }.flatMap(\.policies)
         return Self.refresh(
-            &policies, of: ACLLink.deduplicated(token.policies + inherited), for: settings.policyTTL, settings, at: now,
-            &authorizers, from: store
+            &policies,
+            of: ACLLink.deduplicated(token.policies + inherited),
+            for: settings.policyTTL,
+            settings,
+            at: now,
+            &authorizers,
+            from: store
         ) { $0.policy(withID: $1) }
     }
 
     private static func refresh<Record>(
-        _ entries: inout [KVKey: Entry<Record>], of links: [ACLLink], for ttl: Duration, _ settings: ACLSettings,
-        at now: Instant, _ authorizers: inout [KVKey: Known], from store: StateStore?,
+        _ entries: inout [KVKey: Entry<Record>],
+        of links: [ACLLink],
+        for ttl: Duration,
+        _ settings: ACLSettings,
+        at now: Instant,
+        _ authorizers: inout [KVKey: Known],
+        from store: StateStore?,
         _ read: (ACLTables, String) -> Record?
     ) -> Bool {
         for link in links {
             let known = entries[.uuid(link.id)]
-            if let known, known.value == nil || known.isFresh(at: now, for: ttl) { continue }
+            if let known, known.value == nil || known.isFresh(at: now, for: ttl) {
+                continue
+            }
+
             if let store {
                 makeRoom(in: &entries)
                 entries[.uuid(link.id)] = Entry(value: read(store.acl, link.id), heardAt: now)
@@ -105,20 +147,30 @@ struct AgentACLCache: Sendable, ACLSource {
                 return false
             }
         }
+
         return true
     }
 
     private static func makeRoom<Value>(in entries: inout [KVKey: Value]) {
-        if entries.count >= capacity { entries.removeAll() }
+        if entries.count >= capacity {
+            entries.removeAll()
+        }
     }
 
-    func policy(withID id: String) -> ACLPolicy? { policies[.uuid(id)]?.value }
-    func role(withID id: String) -> ACLRole? { roles[.uuid(id)]?.value }
+    func policy(withID id: String) -> ACLPolicy? {
+        policies[.uuid(id)]?.value
+    }
+
+    func role(withID id: String) -> ACLRole? {
+        roles[.uuid(id)]?.value
+    }
 }
 
 extension ACLToken {
     fileprivate func unexpired(at now: Instant) throws(ConsulError) -> ACLToken {
-        if isExpired(at: now) { throw .aclNotFound }
+        if isExpired(at: now) {
+            throw .aclNotFound
+        }
         return self
     }
 }

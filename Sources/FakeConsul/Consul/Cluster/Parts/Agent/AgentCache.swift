@@ -44,6 +44,7 @@ struct AgentCache {
             put(Entry(fetchedAt: now, askedAt: now), for: key)
             return ReadFacts.CacheFacts(isHit: false, age: .zero)
         }
+
         entry.askedAt = now
         entries[key] = entry
         return ReadFacts.CacheFacts(isHit: true, age: .zero)
@@ -51,17 +52,30 @@ struct AgentCache {
 
     /// Stores an answer that was given through the cache.
     mutating func keep(_ reply: SharedReply, to read: Read, by caller: Caller, at now: Instant) {
-        let key = key(of: read, by: caller), limit = caller.agent.configuration.cache
-        if limit.entryFetchRate != .unlimited, let old = entries[key], old.reply?.reply.index != reply.reply.index {
-            var refreshes = old.refreshes ?? TokenBucket(rate: limit.entryFetchRate, burst: limit.entryFetchMaxBurst)
+        let key = key(of: read, by: caller)
+        let limit = caller.agent.configuration.cache
+        if limit.entryFetchRate != .unlimited,
+            let old = entries[key],
+            old.reply?.reply.index != reply.reply.index
+        {
+            var refreshes =
+                old.refreshes
+                ?? TokenBucket(
+                    rate: limit.entryFetchRate,
+                    burst: limit.entryFetchMaxBurst
+                )
+
             _ = refreshes.allows(at: now)
             entries[key]?.refreshes = refreshes
         }
+
         entries[key]?.reply = reply
     }
 
     /// Returns the last answer that was given through the cache.
-    func reply(to read: Read, by caller: Caller) -> SharedReply? { entries[key(of: read, by: caller)]?.reply }
+    func reply(to read: Read, by caller: Caller) -> SharedReply? {
+        entries[key(of: read, by: caller)]?.reply
+    }
 
     private func key(of read: Read, by caller: Caller) -> Key {
         Key(target: read.cacheKey ?? caller.target, token: read.options.token)
@@ -70,6 +84,7 @@ struct AgentCache {
     /// Returns the answer to a read that ages or stays in the cache; nil if a server must answer.
     mutating func agedReply(to read: Read, by caller: Caller, at now: Instant) -> SharedReply? {
         guard read.usesCache else { return nil }
+
         let key = key(of: read, by: caller)
         if read.staysInCache, !read.options.blocks, let shared = entries[key]?.reply {
             var facts = shared.facts
@@ -77,13 +92,24 @@ struct AgentCache {
             facts?.cache = touch(read, by: caller, at: now)
             return SharedReply(shared.reply, facts: facts)
         }
+
         if !read.agesInCache {
-            guard !read.options.blocks, var refreshes = entries[key]?.refreshes, !refreshes.allows(at: now) else {
+            guard !read.options.blocks,
+                var refreshes = entries[key]?.refreshes,
+                !refreshes.allows(at: now)
+            else {
                 return nil
             }
+
             return entries[key]?.reply
         }
-        guard let shared = entries[key]?.reply, let age = age(of: key, read.options, at: now) else { return nil }
+
+        guard let shared = entries[key]?.reply,
+            let age = age(of: key, read.options, at: now)
+        else {
+            return nil
+        }
+
         var facts = shared.facts
         facts?.consistency = read.shownConsistency
         facts?.cache = ReadFacts.CacheFacts(isHit: true, age: age)
@@ -91,26 +117,42 @@ struct AgentCache {
     }
 
     /// Like `touch`, but for answers that age until the next fetch.
-    mutating func touchUnrefreshed(_ target: String, options: QueryOptions, at now: Instant) -> ReadFacts.CacheFacts {
+    mutating func touchUnrefreshed(
+        _ target: String,
+        options: QueryOptions,
+        at now: Instant
+    ) -> ReadFacts.CacheFacts {
         let key = Key(target: target, token: "")
-        if let age = age(of: key, options, at: now) { return ReadFacts.CacheFacts(isHit: true, age: age) }
+        if let age = age(of: key, options, at: now) {
+            return ReadFacts.CacheFacts(isHit: true, age: age)
+        }
         put(Entry(fetchedAt: now, askedAt: now), for: key)
         return ReadFacts.CacheFacts(isHit: false, age: .zero)
     }
 
     /// Returns the age of an entry that is as young as the client wants; nil if there is none.
     private mutating func age(of key: Key, _ options: QueryOptions, at now: Instant) -> Duration? {
-        guard let entry = entries[key], now - entry.askedAt < Self.timeToLive, !options.mustRevalidate else {
+        guard let entry = entries[key],
+            now - entry.askedAt < Self.timeToLive,
+            !options.mustRevalidate
+        else {
             return nil
         }
+
         let age = now - entry.fetchedAt
-        if options.maxAge > .zero, age > options.maxAge { return nil }
+        if options.maxAge > .zero, age > options.maxAge {
+            return nil
+        }
+
         entries[key]?.askedAt = now
         return age
     }
 
     private mutating func put(_ entry: Entry, for key: Key) {
-        if entries.updateValue(entry, forKey: key) == nil { size += key.size }
+        if entries.updateValue(entry, forKey: key) == nil {
+            size += key.size
+        }
+
         while entries.count > Self.capacity || size > Self.maximumSize,
             let oldest = entries.min(by: { ($0.value.askedAt, $0.key.target) < ($1.value.askedAt, $1.key.target) })?.key
         {

@@ -15,7 +15,9 @@ struct AgentPlan {
     var peersFile: PeersFile.Outcome?
 
     /// True if the server keeps its log in BoltDB, and its data directory has no such log yet.
-    var beginsBoltDB: Bool { configuration.logFormat == .boltDB && registrations.file(LogFormat.mark) == nil }
+    var beginsBoltDB: Bool {
+        configuration.logFormat == .boltDB && registrations.file(LogFormat.mark) == nil
+    }
 
     /// True if the server has a log in the newer format, which it ignores.
     var losesLog: Bool { beginsBoltDB && durable?.isEmpty == false }
@@ -47,17 +49,25 @@ extension AgentPlan {
 extension AgentConfiguration {
     /// The number of servers in the datacenter that a server waits for before the first election; 0 to wait forever.
     var expectedServers: Int {
-        if server.bootstrapExpect > 0 { return server.bootstrapExpect }
+        if server.bootstrapExpect > 0 {
+            return server.bootstrapExpect
+        }
         return isDevMode || server.bootstrap ? 1 : 0
     }
 
     /// The time that an answer may take; nil for no limit.
-    var writeTimeout: Duration? { simulation.release.has(.writeTimeout) ? orDefault(http.writeTimeout) : nil }
+    var writeTimeout: Duration? {
+        simulation.release.has(.writeTimeout) ? orDefault(http.writeTimeout) : nil
+    }
 
     /// The time that the agent waits for its clients; nil for no limit.
     var readTimeouts: ReadTimeouts? {
         guard simulation.release.has(.readTimeouts) else { return nil }
-        return ReadTimeouts(head: http.readHeaderTimeout, request: orDefault(http.readTimeout), idle: http.idleTimeout)
+        return ReadTimeouts(
+            head: http.readHeaderTimeout,
+            request: orDefault(http.readTimeout),
+            idle: http.idleTimeout
+        )
     }
 
     private func orDefault(_ timeout: Duration) -> Duration {
@@ -67,9 +77,13 @@ extension AgentConfiguration {
     var raftTimings: RaftTimings {
         let multiplier = performance.raftMultiplier
         return RaftTimings(
-            heartbeatTimeout: raft.heartbeatTimeout * multiplier, electionTimeout: raft.electionTimeout * multiplier,
-            leaderLeaseTimeout: raft.leaderLeaseTimeout * multiplier, trailingLogs: UInt64(clamping: raft.trailingLogs),
-            snapshotThreshold: UInt64(clamping: raft.snapshotThreshold), snapshotInterval: raft.snapshotInterval)
+            heartbeatTimeout: raft.heartbeatTimeout * multiplier,
+            electionTimeout: raft.electionTimeout * multiplier,
+            leaderLeaseTimeout: raft.leaderLeaseTimeout * multiplier,
+            trailingLogs: UInt64(clamping: raft.trailingLogs),
+            snapshotThreshold: UInt64(clamping: raft.snapshotThreshold),
+            snapshotInterval: raft.snapshotInterval
+        )
     }
 
     var preVote: PreVote {
@@ -82,16 +96,22 @@ extension AgentIdentity {
     init(_ configuration: AgentConfiguration, drawnNodeID: String) {
         let identity = configuration.identity
         self.init(
-            nodeName: identity.nodeName, nodeID: identity.nodeID.isEmpty ? drawnNodeID : identity.nodeID,
-            datacenter: identity.datacenter, isServer: configuration.server.isEnabled,
+            nodeName: identity.nodeName,
+            nodeID: identity.nodeID.isEmpty ? drawnNodeID : identity.nodeID,
+            datacenter: identity.datacenter,
+            isServer: configuration.server.isEnabled,
             address: configuration.addresses.advertiseLAN.description,
-            wanAddress: configuration.addresses.advertiseWAN.description, nodeMeta: identity.nodeMeta,
+            wanAddress: configuration.addresses.advertiseWAN.description,
+            nodeMeta: identity.nodeMeta,
             serverPort: configuration.ports.server,
             grpcPort: configuration.ports.grpc > 0 ? configuration.ports.grpc : nil,
             grpcTLSPort: configuration.ports.grpcTLS > 0 ? configuration.ports.grpcTLS : nil,
-            serfLANPort: configuration.ports.serfLAN, serfWANPort: configuration.ports.serfWAN,
+            serfLANPort: configuration.ports.serfLAN,
+            serfWANPort: configuration.ports.serfWAN,
             httpAddress: configuration.addresses.http.first?.description ?? "",
-            release: configuration.simulation.release)
+            release: configuration.simulation.release
+        )
+
         locality = identity.locality
         bootstrapsAlone = isServer && configuration.expectedServers == 1
     }
@@ -101,9 +121,10 @@ extension AgentConfiguration {
     /// Returns the configuration of agents within this process: `-dev`, overridden by `text` in HCL or JSON.
     ///
     /// - Parameter simulation: settings of the stanza `simulation` that override those of the text.
-    static func development(_ text: String, simulation: [String: ConfigurationTree.Value] = [:]) throws(FormatError)
-        -> AgentConfiguration
-    {
+    static func development(
+        _ text: String,
+        simulation: [String: ConfigurationTree.Value] = [:]
+    ) throws(FormatError) -> AgentConfiguration {
         let format = ConfigurationFormat(guessing: text)
         let source = ConfigurationSource(name: "configuration", format: format, text: Array(text.utf8))
         let facts = ConfigurationFacts(hostName: "node1", interfaces: NetworkInterfaces(addresses: []))

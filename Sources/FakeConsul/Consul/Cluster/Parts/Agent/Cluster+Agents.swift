@@ -47,38 +47,71 @@ extension Agent {
     /// The agent as a member of its datacenter's LAN pool.
     var member: Member {
         var tags = commonTags
-        if identity.serfWANPort > 0 && identity.isServer { tags["wan_join_port"] = String(identity.serfWANPort) }
-        return Member(name: identity.nodeName, address: identity.address, port: identity.serfLANPort, tags: tags)
+        if identity.serfWANPort > 0 && identity.isServer {
+            tags["wan_join_port"] = String(identity.serfWANPort)
+        }
+
+        return Member(
+            name: identity.nodeName,
+            address: identity.address,
+            port: identity.serfLANPort,
+            tags: tags
+        )
     }
 
     /// The server as a member of the WAN pool.
     var wanMember: Member {
         Member(
-            name: "\(identity.nodeName).\(identity.datacenter)", address: identity.wanAddress,
-            port: identity.serfWANPort, tags: commonTags)
+            name: "\(identity.nodeName).\(identity.datacenter)",
+            address: identity.wanAddress,
+            port: identity.serfWANPort,
+            tags: commonTags
+        )
     }
 
     private var commonTags: StringMap {
         var tags: StringMap = [
-            "build": "\(identity.release):\(identity.release.build.revision)", "dc": identity.datacenter,
-            "id": identity.nodeID, "role": identity.isServer ? "consul" : "node", "segment": "", "vsn": "2",
-            "vsn_max": "3", "vsn_min": "2",
+            "build": "\(identity.release):\(identity.release.build.revision)",
+            "dc": identity.datacenter,
+            "id": identity.nodeID,
+            "role": identity.isServer ? "consul" : "node",
+            "segment": "",
+            "vsn": "2",
+            "vsn_max": "3",
+            "vsn_min": "2",
         ]
+
         guard identity.isServer else {
             let advertised = configuration.leave.advertisedReconnectTimeout
-            if advertised > .zero { tags["rc_tm"] = GoDuration.format(advertised) }
+            if advertised > .zero {
+                tags["rc_tm"] = GoDuration.format(advertised)
+            }
             return tags
         }
+
         tags["acls"] = requests.acl.isEnabled ? "1" : "0"
         tags["ft_fs"] = "1"
         tags["ft_si"] = "1"
         tags["port"] = String(identity.serverPort)
-        if let port = identity.grpcPort { tags["grpc_port"] = String(port) }
-        if let port = identity.grpcTLSPort { tags["grpc_tls_port"] = String(port) }
-        if configuration.server.bootstrap { tags["bootstrap"] = "1" }
-        if configuration.server.bootstrapExpect > 0 { tags["expect"] = String(configuration.server.bootstrapExpect) }
+
+        if let port = identity.grpcPort {
+            tags["grpc_port"] = String(port)
+        }
+        if let port = identity.grpcTLSPort {
+            tags["grpc_tls_port"] = String(port)
+        }
+        if configuration.server.bootstrap {
+            tags["bootstrap"] = "1"
+        }
+        if configuration.server.bootstrapExpect > 0 {
+            tags["expect"] = String(configuration.server.bootstrapExpect)
+        }
+
         let authority = configuration.tls.internalRPC
-        if !authority.caFile.isEmpty || !authority.caPath.isEmpty { tags["use_tls"] = "1" }
+        if !authority.caFile.isEmpty || !authority.caPath.isEmpty {
+            tags["use_tls"] = "1"
+        }
+
         tags["raft_vsn"] = "3"
         return tags
     }
@@ -90,14 +123,23 @@ extension AgentIdentity {
         var addresses: StringMap = [:]
         for (pool, address) in [("lan", address), ("wan", wanAddress)] {
             addresses[pool] = address
-            if let ip = IPAddress(address) { addresses["\(pool)_\(ip.v4 == nil ? "ipv6" : "ipv4")"] = address }
+            if let ip = IPAddress(address) {
+                addresses["\(pool)_\(ip.v4 == nil ? "ipv6" : "ipv4")"] = address
+            }
         }
+
         var meta = StringMap(nodeMeta)
         meta["consul-network-segment"] = ""
         meta["consul-version"] = release.description
         return Node(
-            id: nodeID, name: nodeName, address: address, datacenter: datacenter, taggedAddresses: addresses,
-            meta: meta, locality: locality)
+            id: nodeID,
+            name: nodeName,
+            address: address,
+            datacenter: datacenter,
+            taggedAddresses: addresses,
+            meta: meta,
+            locality: locality
+        )
     }
 }
 
@@ -142,8 +184,10 @@ extension Cluster {
     /// Writes a line to an agent's log, and to the clients that stream the log.
     func log(_ level: LogLevel, _ line: AgentLog.Line, of agent: Agent) {
         guard agent.configuration.isObserved else { return }
+
         let entry = AgentLog.Entry(time: now, level: level, line: line)
         agent.log.append(entry)
+
         for stream in agent.streams {
             guard case .log(let least, let isJSON) = stream.source, level >= least else { continue }
             effects.append(.send(stream.id, (isJSON ? entry.json : entry.bytes) + [UInt8(ascii: "\n")]))

@@ -10,7 +10,9 @@ final class MaterializedView {
         /// See `Read.Streaming.parameters`.
         let parameters: [String]
 
-        var size: Int { parameters.reduce(datacenter.utf8.count + token.utf8.count) { $0 + $1.utf8.count } }
+        var size: Int {
+            parameters.reduce(datacenter.utf8.count + token.utf8.count) { $0 + $1.utf8.count }
+        }
     }
 
     /// The time after its last request at which a view is removed.
@@ -43,11 +45,13 @@ final class MaterializedView {
     func reply(for caller: Caller, after last: inout LastBody) -> Reply {
         guard var reply = latest?.reply else { return read.streaming?.emptyReply ?? .empty }
         guard case .json(let write) = reply.body else { return reply }
+
         if body?.form != caller.form {
             let release = caller.agent.identity.release
             let bytes = JSONWriter.body(caller.form, min(release, reply.oldestOnTheWay ?? release), write)
             body = (caller.form, last.share(bytes))
         }
+
         reply.body = .bytes(body?.bytes ?? [], contentType: "application/json")
         return reply
     }
@@ -91,6 +95,8 @@ struct MaterializedViews {
     }
 
     mutating func remove(_ view: MaterializedView) {
-        if views.removeValue(forKey: view.key) != nil { size -= view.key.size }
+        if views.removeValue(forKey: view.key) != nil {
+            size -= view.key.size
+        }
     }
 }

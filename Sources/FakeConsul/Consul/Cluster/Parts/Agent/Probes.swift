@@ -14,7 +14,9 @@ struct Probes {
     var count: Int { purposes.count }
 
     /// Returns the agent whose check a probe serves; nil if it has ended.
-    func agent(of id: ProbeID) -> Int? { purposes[id]?.agent }
+    func agent(of id: ProbeID) -> Int? {
+        purposes[id]?.agent
+    }
 
     mutating func begin(for purpose: Purpose) -> ProbeID {
         lastNumber += 1

@@ -22,11 +22,23 @@ final class Caller {
     var keyWarning: String?
 
     init(
-        id: RequestID, agent: Agent, form: ResponseForm, path: String, query: String, client: Client?,
-        startedAt: Instant, metric: MetricsKey
+        id: RequestID,
+        agent: Agent,
+        form: ResponseForm,
+        path: String,
+        query: String,
+        client: Client?,
+        startedAt: Instant,
+        metric: MetricsKey
     ) {
-        (self.id, self.agent, self.form, self.path, self.query) = (id, agent, form, path, query)
-        (self.client, self.startedAt, self.metric) = (client, startedAt, metric)
+        self.id = id
+        self.agent = agent
+        self.form = form
+        self.path = path
+        self.query = query
+        self.client = client
+        self.startedAt = startedAt
+        self.metric = metric
     }
 
     struct Client {
@@ -58,8 +70,14 @@ extension Caller {
         let release = agent.identity.release
         guard release.has(.typeWithoutBody) else { return nil }
         guard release.has(.jsonWithoutBody) else { return "text/plain; charset=utf-8" }
-        if let type = client?.contentType, !type.isEmpty { return type }
-        if client?.method == .put && path.hasPrefix("/v1/snapshot") { return "application/octet-stream" }
+
+        if let type = client?.contentType, !type.isEmpty {
+            return type
+        }
+        if client?.method == .put && path.hasPrefix("/v1/snapshot") {
+            return "application/octet-stream"
+        }
+
         return release.has(.charset) ? "application/json; charset=utf-8" : "application/json"
     }
 }
@@ -84,8 +102,15 @@ extension Caller {
     /// `ReplyTarget`.
     static func itself(_ agent: Agent, id: RequestID, purpose: String, at now: Instant) -> Caller {
         Caller(
-            id: id, agent: agent, form: ResponseForm(), path: purpose, query: "", client: nil, startedAt: now,
-            metric: internalCall)
+            id: id,
+            agent: agent,
+            form: ResponseForm(),
+            path: purpose,
+            query: "",
+            client: nil,
+            startedAt: now,
+            metric: internalCall
+        )
     }
 
     /// Never counted, because an agent's own calls are not client requests.

@@ -33,7 +33,9 @@ final class ForwardedRequest {
     var blockingTime: Duration { operation.blockingTime(agent.configuration.queries) }
 
     var isRead: Bool {
-        if case .read = operation { return true }
+        if case .read = operation {
+            return true
+        }
         return false
     }
 }
@@ -83,10 +85,13 @@ struct ServerList: Sendable, BinaryRecord {
     func rebalanceDelay(members: Int, using random: inout SeededRandom) -> Duration {
         max(
             random.duration(in: Self.minRebalanceDelay..<(.seconds(180))),
-            .seconds(members) / (64 * max(1, order.count)))
+            .seconds(members) / (64 * max(1, order.count))
+        )
     }
 
-    mutating func fields(_ io: inout some BinaryFields) { io(&order, &isOffline, &rebalanceAt) }
+    mutating func fields(_ io: inout some BinaryFields) {
+        io(&order, &isOffline, &rebalanceAt)
+    }
 
     /// True if no server is known, reachable or not.
     var isEmpty: Bool { order.isEmpty }
@@ -97,10 +102,14 @@ struct ServerList: Sendable, BinaryRecord {
     /// Adds a server that came up. A new server goes to the end.
     mutating func add(_ server: Int) {
         isOffline = false
-        if !order.contains(server) { order.append(server) }
+        if !order.contains(server) {
+            order.append(server)
+        }
     }
 
-    mutating func remove(_ server: Int) { order.removeAll { $0 == server } }
+    mutating func remove(_ server: Int) {
+        order.removeAll { $0 == server }
+    }
 
     /// Moves a server to the front, if it is in the list.
     mutating func prefer(_ server: Int) {
@@ -114,5 +123,7 @@ struct ServerList: Sendable, BinaryRecord {
         order.append(order.removeFirst())
     }
 
-    mutating func shuffle(using random: inout SeededRandom) { random.shuffle(&order) }
+    mutating func shuffle(using random: inout SeededRandom) {
+        random.shuffle(&order)
+    }
 }

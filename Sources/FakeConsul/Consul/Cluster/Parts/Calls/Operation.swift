@@ -52,7 +52,8 @@ extension Operation {
                 guard case .propose(let command, let render) = prepared else { return prepared }
                 return .propose(command.known(to: release), render: render)
             }
-        default: return self
+        default:
+            return self
         }
     }
 }
@@ -164,7 +165,9 @@ struct ReadView {
     var oldestOnTheWay: ConsulRelease?
 
     /// True if the parameters that came with a change have reached the server, and it understands them.
-    func understands(_ change: Change) -> Bool { store.release.has(change) && oldestOnTheWay?.has(change) ?? true }
+    func understands(_ change: Change) -> Bool {
+        store.release.has(change) && oldestOnTheWay?.has(change) ?? true
+    }
 }
 
 struct Write {
@@ -219,7 +222,9 @@ indirect enum Prepared {
 extension CommandResult {
     /// Throws the store's refusal, if any, after the endpoint's prefix.
     func throwRefusal(_ prefix: String = "") throws(ConsulError) {
-        if case .refused(let message) = self { throw .internal(prefix + message) }
+        if case .refused(let message) = self {
+            throw .internal(prefix + message)
+        }
     }
 }
 
@@ -257,7 +262,9 @@ struct QueryOptions: Sendable {
 
 extension AgentConfiguration.Queries {
     /// Returns the wait time of a blocking query: the requested one within the limits, or the default.
-    func waitTime(_ asked: Duration) -> Duration { asked <= .zero ? defaultTime : min(asked, maxTime) }
+    func waitTime(_ asked: Duration) -> Duration {
+        asked <= .zero ? defaultTime : min(asked, maxTime)
+    }
 }
 
 extension Read {

@@ -27,13 +27,21 @@ final class ParkedQueries {
     }
 
     /// Notes that an agent's own state has changed, so that calls that block on it wake.
-    func touch(_ key: WatchKey) { touched.append(key) }
+    func touch(_ key: WatchKey) {
+        touched.append(key)
+    }
 
-    func changed(server: Int) { if !changedServers.contains(server) { changedServers.append(server) } }
+    func changed(server: Int) {
+        if !changedServers.contains(server) {
+            changedServers.append(server)
+        }
+    }
 
     var hasChanges: Bool { !touched.isEmpty || !changedServers.isEmpty }
 
-    func takeTouched() -> [WatchKey] { touched.takeAll() }
+    func takeTouched() -> [WatchKey] {
+        touched.takeAll()
+    }
 
     func takeChangedServers() -> [Int] {
         changedServers.count == 1 ? changedServers.takeAll() : changedServers.takeAll().sorted()
@@ -41,15 +49,22 @@ final class ParkedQueries {
 
     subscript(_ id: ParkedQuery.ID) -> ParkedQuery? { queries[id] }
 
-    func query(of member: RequestID) -> ParkedQuery? { byMember[member].flatMap { queries[$0] } }
+    func query(of member: RequestID) -> ParkedQuery? {
+        byMember[member].flatMap { queries[$0] }
+    }
 
     /// Returns the query that asks this question, or parks a new one.
     func query(
-        asking question: ParkedQuery.Question, _ source: ParkedQuery.Source,
-        permissions: QueryPermissions = QueryPermissions(), foundNothing: Bool = false,
+        asking question: ParkedQuery.Question,
+        _ source: ParkedQuery.Source,
+        permissions: QueryPermissions = QueryPermissions(),
+        foundNothing: Bool = false,
         watching keys: @autoclosure () -> [WatchKey]
     ) -> ParkedQuery {
-        if let known = byQuestion[question].flatMap({ queries[$0] }) { return known }
+        if let known = byQuestion[question].flatMap({ queries[$0] }) {
+            return known
+        }
+
         let query = add(question, source, permissions: permissions, foundNothing: foundNothing)
         byQuestion[question] = query.id
         watch(keys(), for: query)
@@ -59,17 +74,32 @@ final class ParkedQueries {
     /// Adds a server's query for a subscription. It has no callers and no deadline.
     func add(subscriber: Int, at server: Int, _ source: ParkedQuery.Source) -> ParkedQuery {
         let question = ParkedQuery.Question(
-            agent: subscriber, server: server, target: "", token: "", form: ResponseForm(), minIndex: 0)
+            agent: subscriber,
+            server: server,
+            target: "",
+            token: "",
+            form: ResponseForm(),
+            minIndex: 0
+        )
+
         return add(question, source, permissions: QueryPermissions(), foundNothing: false)
     }
 
     private func add(
-        _ question: ParkedQuery.Question, _ source: ParkedQuery.Source, permissions: QueryPermissions,
+        _ question: ParkedQuery.Question,
+        _ source: ParkedQuery.Source,
+        permissions: QueryPermissions,
         foundNothing: Bool
     ) -> ParkedQuery {
         nextID += 1
         let query = ParkedQuery(
-            id: nextID, question: question, source: source, permissions: permissions, foundNothingBefore: foundNothing)
+            id: nextID,
+            question: question,
+            source: source,
+            permissions: permissions,
+            foundNothingBefore: foundNothing
+        )
+
         queries[query.id] = query
         byAgent[question.agent, default: []].insert(query.id)
         return query
@@ -78,7 +108,9 @@ final class ParkedQueries {
     /// Sets the index that a query waits for. If that is lower than the requested one, later callers cannot join.
     func setMinIndex(_ index: UInt64, of query: ParkedQuery) {
         query.minIndex = index
-        if index < query.question.minIndex, byQuestion[query.question] == query.id { byQuestion[query.question] = nil }
+        if index < query.question.minIndex, byQuestion[query.question] == query.id {
+            byQuestion[query.question] = nil
+        }
     }
 
     /// True if a read that does not block waits for the first result of a materialized view.
@@ -98,29 +130,45 @@ final class ParkedQueries {
     func leave(_ query: ParkedQuery, member: RequestID) {
         byMember[member] = nil
         query.members.removeAll { $0.replyTarget.caller.id == member }
-        if query.members.isEmpty { remove(query) }
+        if query.members.isEmpty {
+            remove(query)
+        }
     }
 
     func remove(_ query: ParkedQuery) {
         unwatch(query)
-        for member in query.members { byMember[member.replyTarget.caller.id] = nil }
+        for member in query.members {
+            byMember[member.replyTarget.caller.id] = nil
+        }
+
         queries[query.id] = nil
         byAgent[query.question.agent]?.remove(query.id)
-        if byQuestion[query.question] == query.id { byQuestion[query.question] = nil }
+
+        if byQuestion[query.question] == query.id {
+            byQuestion[query.question] = nil
+        }
     }
 
     /// Replaces the query's watch keys with those of its latest run.
     func rewatch(_ query: ParkedQuery, keys: [WatchKey]) {
-        if keys == query.watch { return }
+        if keys == query.watch {
+            return
+        }
         unwatch(query)
         watch(keys, for: query)
     }
 
     /// Returns the queries that watch any of the changed keys, in the order in which they parked.
     func watching(_ touched: [WatchKey]) -> [ParkedQuery] {
-        if queries.isEmpty || touched.isEmpty { return [] }
+        if queries.isEmpty || touched.isEmpty {
+            return []
+        }
+
         var found: Set<ParkedQuery.ID> = []
-        for key in touched { collect(key, into: &found) }
+        for key in touched {
+            collect(key, into: &found)
+        }
+
         return found.isEmpty ? [] : found.sorted().compactMap { queries[$0] }
     }
 
@@ -128,38 +176,56 @@ final class ParkedQueries {
     var all: [ParkedQuery] { queries.keys.sorted().compactMap { queries[$0] } }
 
     /// Returns the queries that an agent has received, in the order in which they parked.
-    func received(by agent: Int) -> [ParkedQuery] { byAgent[agent]?.sorted().compactMap { queries[$0] } ?? [] }
+    func received(by agent: Int) -> [ParkedQuery] {
+        byAgent[agent]?.sorted().compactMap { queries[$0] } ?? []
+    }
 
     private func collect(_ key: WatchKey, into found: inout Set<ParkedQuery.ID>) {
-        if let watchers = byKey[key] { found.formUnion(watchers) }
+        if let watchers = byKey[key] {
+            found.formUnion(watchers)
+        }
+
         switch key {
-        case .kvKey(let key), .kvPrefix(let key): collect(prefixesOf: key, into: &found) { .kvPrefix($0) }
-        case .record(let table, let key): collect(prefixesOf: key, into: &found) { .records(table, prefix: $0) }
-        default: break
+        case .kvKey(let key), .kvPrefix(let key):
+            collect(prefixesOf: key, into: &found) { .kvPrefix($0) }
+        case .record(let table, let key):
+            collect(prefixesOf: key, into: &found) { .records(table, prefix: $0) }
+        default:
+            break
         }
     }
 
-    private func collect(prefixesOf key: KVKey, into found: inout Set<ParkedQuery.ID>, _ watchKey: (KVKey) -> WatchKey)
-    {
+    private func collect(
+        prefixesOf key: KVKey,
+        into found: inout Set<ParkedQuery.ID>,
+        _ watchKey: (KVKey) -> WatchKey
+    ) {
         for length in prefixLengths.keys where length <= key.bytes.count {
-            if let watchers = byKey[watchKey(key.prefix(length))] { found.formUnion(watchers) }
+            if let watchers = byKey[watchKey(key.prefix(length))] {
+                found.formUnion(watchers)
+            }
         }
     }
 
     private func watch(_ keys: [WatchKey], for query: ParkedQuery) {
         query.watch = keys
         for key in keys where byKey[key, default: []].insert(query.id).inserted {
-            if let length = key.prefixLength { prefixLengths[length, default: 0] += 1 }
+            if let length = key.prefixLength {
+                prefixLengths[length, default: 0] += 1
+            }
         }
     }
 
     private func unwatch(_ query: ParkedQuery) {
         for key in query.watch where byKey[key]?.remove(query.id) != nil {
-            if byKey[key]?.isEmpty == true { byKey[key] = nil }
+            if byKey[key]?.isEmpty == true {
+                byKey[key] = nil
+            }
             guard let length = key.prefixLength else { continue }
             let count = prefixLengths[length, default: 1] - 1
             prefixLengths[length] = count == 0 ? nil : count
         }
+
         query.watch = []
     }
 }
@@ -215,7 +281,13 @@ final class ParkedQuery {
         case subscription(SubscriptionStream, Read)
     }
 
-    init(id: ID, question: Question, source: Source, permissions: QueryPermissions, foundNothingBefore: Bool) {
+    init(
+        id: ID,
+        question: Question,
+        source: Source,
+        permissions: QueryPermissions,
+        foundNothingBefore: Bool
+    ) {
         self.id = id
         self.question = question
         self.source = source

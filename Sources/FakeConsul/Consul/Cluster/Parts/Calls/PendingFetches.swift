@@ -29,22 +29,31 @@ struct PendingFetches {
 
     /// Lets a request wait for a document.
     mutating func add(
-        _ request: FetchRequest, at agent: Int, for id: RequestID, then proceed: @escaping (FetchResult) -> Void
+        _ request: FetchRequest,
+        at agent: Int,
+        for id: RequestID,
+        then proceed: @escaping (FetchResult) -> Void
     ) -> Admission {
         if let index = all.firstIndex(where: { $0.agent == agent && $0.request == request }) {
             all[index].waiters.append((id, proceed))
             return .joined
         }
+
         guard all.count(where: { $0.agent == agent }) < Self.maxPerAgent else { return .rejected }
+
         all.append(Fetch(agent: agent, request: request, waiters: [(id, proceed)]))
         return .new
     }
 
     /// Removes a fetch, and returns the callbacks of the requests that waited for it.
     mutating func end(_ request: FetchRequest, at agent: Int) -> [(FetchResult) -> Void] {
-        guard let index = all.firstIndex(where: { $0.agent == agent && $0.request == request }) else { return [] }
+        guard let index = all.firstIndex(where: { $0.agent == agent && $0.request == request }) else {
+            return []
+        }
         return all.remove(at: index).waiters.map(\.proceed)
     }
 
-    mutating func removeAll(at agent: Int) { all.removeAll { $0.agent == agent } }
+    mutating func removeAll(at agent: Int) {
+        all.removeAll { $0.agent == agent }
+    }
 }

@@ -37,8 +37,11 @@ final class RPCCall {
     }
 
     init(
-        isClients: Bool, transport: Transport, timeout: Duration,
-        perform: @escaping (@escaping (RequestOutcome) -> Void) -> Void, complete: @escaping (RequestOutcome) -> Void
+        isClients: Bool,
+        transport: Transport,
+        timeout: Duration,
+        perform: @escaping (@escaping (RequestOutcome) -> Void) -> Void,
+        complete: @escaping (RequestOutcome) -> Void
     ) {
         self.isClients = isClients
         self.transport = transport
@@ -93,15 +96,21 @@ final class RPCConnection {
     func returnStream(at now: Instant) {
         guard streamTimeout != nil else { return }
         let limit = source.identity.isServer ? Self.maxIdleStreams : Self.maxIdleStreams / 2
-        if idleStreams.count < limit { idleStreams.append(now) }
+        if idleStreams.count < limit {
+            idleStreams.append(now)
+        }
     }
 
     /// Takes the most recently used stream for a call, or opens a new one. Returns false if the server has closed that
     /// stream. The pool then drops all its streams, so the next call succeeds.
     func takeStream(at now: Instant) -> Bool {
-        guard let idleSince = idleStreams.popLast(), let streamTimeout, now - idleSince > streamTimeout else {
+        guard let idleSince = idleStreams.popLast(),
+            let streamTimeout,
+            now - idleSince > streamTimeout
+        else {
             return true
         }
+
         idleStreams = []
         let poolTimeout = source.identity.isServer ? Self.maxIdleTime : Self.maxIdleTime + .seconds(7)
         let isReplaced = calls.count == 1 && now - idleSince > poolTimeout
@@ -121,6 +130,7 @@ extension ConsulError {
     var isEndOfFile: Bool {
         message == "EOF" || message.hasSuffix(": EOF") || Self.lostStreams.contains { $0.isFound(in: message) }
     }
+
     private static let lostStreams = [ByteSearch("stream closed"), ByteSearch("session shutdown")]
 
     /// True if there was no leader. The request had no effect, so a retry is safe.
@@ -159,7 +169,9 @@ extension ConsulError {
     var withoutHops: ConsulError {
         var error = self
         let hop = "rpc error making call: "
-        while error.message.hasPrefix(hop) { error.message.removeFirst(hop.count) }
+        while error.message.hasPrefix(hop) {
+            error.message.removeFirst(hop.count)
+        }
         return error
     }
 
@@ -167,7 +179,9 @@ extension ConsulError {
     fileprivate var withoutRPC: ConsulError {
         var error = self
         for prefix in ["rpc error making call: ", "rpc error getting client: ", "failed to get conn: "]
-        where error.message.hasPrefix(prefix) { error.message.removeFirst(prefix.count) }
+        where error.message.hasPrefix(prefix) {
+            error.message.removeFirst(prefix.count)
+        }
         return error
     }
 }

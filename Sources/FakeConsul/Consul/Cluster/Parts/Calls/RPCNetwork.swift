@@ -15,7 +15,9 @@ final class RPCNetwork {
     /// The connections from and to each machine.
     private var endsByMachine: [MachineID: Set<LinkEnds>] = [:]
 
-    init(on machines: Machines) { self.machines = machines }
+    init(on machines: Machines) {
+        self.machines = machines
+    }
 
     private var now: Instant { machines.now }
     private var links: Links { machines.links }
@@ -23,20 +25,38 @@ final class RPCNetwork {
     /// Calls a server, which handles the call with `perform`. `complete` gets the outcome. If the network fails, the
     /// error has Consul's text.
     func call(
-        _ target: Agent, from source: Agent, for caller: Caller, over transport: Transport = .rpc, timeout: Duration,
-        perform: @escaping (@escaping (RequestOutcome) -> Void) -> Void, complete: @escaping (RequestOutcome) -> Void
+        _ target: Agent,
+        from source: Agent,
+        for caller: Caller,
+        over transport: Transport = .rpc,
+        timeout: Duration,
+        perform: @escaping (@escaping (RequestOutcome) -> Void) -> Void,
+        complete: @escaping (RequestOutcome) -> Void
     ) {
         let call = RPCCall(
-            isClients: caller.isClient, transport: transport, timeout: timeout, perform: perform, complete: complete)
+            isClients: caller.isClient,
+            transport: transport,
+            timeout: timeout,
+            perform: perform,
+            complete: complete
+        )
+
         let ends = LinkEnds(source: source.machine, target: target.machine)
         if let connection = connections[ends] {
             connection.calls.append(call)
-            if connection.openedAt != nil { begin(call, on: connection) }
+            if connection.openedAt != nil {
+                begin(call, on: connection)
+            }
             return
         }
+
         let connection = RPCConnection(from: source, to: target)
         connections[ends] = connection
-        for machine in [ends.source, ends.target] { endsByMachine[machine, default: []].insert(ends) }
+
+        for machine in [ends.source, ends.target] {
+            endsByMachine[machine, default: []].insert(ends)
+        }
+
         connection.calls.append(call)
         dial(connection)
     }
@@ -48,45 +68,69 @@ final class RPCNetwork {
     }
 
     /// Returns an event that only runs if the connection still exists by then.
-    @inline(__always) private func ifOpen(_ connection: RPCConnection, _ work: @escaping () -> Void) -> () -> Void {
-        { if connection.isOpen { work() } }
+    @inline(__always) private func ifOpen(
+        _ connection: RPCConnection,
+        _ work: @escaping () -> Void
+    ) -> () -> Void {
+        {
+            if connection.isOpen {
+                work()
+            }
+        }
     }
 
     private func remove(_ connection: RPCConnection) {
         let ends = connection.ends
         connections[ends] = nil
-        for machine in [ends.source, ends.target] { endsByMachine[machine]?.remove(ends) }
+        for machine in [ends.source, ends.target] {
+            endsByMachine[machine]?.remove(ends)
+        }
         connection.isOpen = false
     }
 
     // MARK: Dialling
 
     private func dial(_ connection: RPCConnection) {
-        let (source, target) = (connection.ends.source, connection.ends.target)
+        let source = connection.ends.source
+        let target = connection.ends.target
         guard links.passesBothWays(between: source, and: target) else {
             let timedOut = ifOpen(connection) { [unowned self] in fail(connection, "i/o timeout") }
             machines.schedule(at: now + Self.dialTimeout, on: source, timedOut)
             return
         }
+
         let there = machines.travelTime(from: source, to: target)
         let back = machines.travelTime(from: target, to: source)
-        machines.send(to: source, after: there + back, ifOpen(connection) { [unowned self] in dialed(connection) })
+        machines.send(
+            to: source,
+            after: there + back,
+            ifOpen(connection) { [unowned self] in dialed(connection) }
+        )
     }
 
     /// Opens the connection if the target's machine accepts it. The kernel does so even while the process is frozen.
     private func dialed(_ connection: RPCConnection) {
-        if hasLostTarget(connection) { return fail(connection, "connect: connection refused") }
+        if hasLostTarget(connection) {
+            return fail(connection, "connect: connection refused")
+        }
+
         connection.openedAt = now
         connection.target.metrics.count(.rpcAcceptConnection, at: now)
-        for call in connection.calls { begin(call, on: connection) }
+
+        for call in connection.calls {
+            begin(call, on: connection)
+        }
+
         noteSilence(of: connection)
     }
 
     /// Fails all calls that waited for a connection. As in Consul, only the call that dialled gets the reason.
     private func fail(_ connection: RPCConnection, _ reason: String) {
         remove(connection)
-        let (source, target) = (connection.source.identity, connection.target.identity)
+        let source = connection.source.identity
+        let target = connection.target.identity
         let words = "dial tcp \(source.address.withPort(0))->\(target.serverAddress): \(reason)"
+
         for (number, call) in connection.calls.enumerated() {
             let isTold = number == 0 || call.transport == .ownConnection
             let failure = isTold ? words : "rpc error: lead thread didn't get connection"
@@ -104,33 +148,47 @@ final class RPCNetwork {
             }
             return
         }
+
         if call.timeout > .zero {
             let expired = ifOpen(connection) { [unowned self] in
                 // A caller that was frozen may get the answer and the timeout at the same moment.
-                if case .ended = call.stage { return }
+                if case .ended = call.stage {
+                    return
+                }
                 call.deadline = nil
                 end(call, on: connection)
                 call.complete(.failure(.internal("rpc error making call: i/o deadline reached")))
             }
+
             call.deadline = machines.schedule(at: now + call.timeout, on: connection.ends.source, expired)
         }
+
         sendRequest(call, on: connection)
     }
 
     private func sendRequest(_ call: RPCCall, on connection: RPCConnection) {
-        let (source, target) = (connection.ends.source, connection.ends.target)
+        let source = connection.ends.source
+        let target = connection.ends.target
         guard links.passes(from: source, to: target) else {
             call.stage = .stuckRequest
             return noteSilence(of: connection)
         }
+
         call.stage = .request
         machines.send(
-            to: target, after: machines.travelTime(from: source, to: target),
-            ifOpen(connection) { [unowned self] in arrived(call, on: connection) })
+            to: target,
+            after: machines.travelTime(from: source, to: target),
+            ifOpen(connection) { [unowned self] in arrived(call, on: connection) }
+        )
     }
 
     private func arrived(_ call: RPCCall, on connection: RPCConnection) {
-        guard case .request = call.stage, connection.targetIncarnation == connection.target.incarnation else { return }
+        guard case .request = call.stage,
+            connection.targetIncarnation == connection.target.incarnation
+        else {
+            return
+        }
+
         call.stage = .working
         perform(call, at: connection.target) { [unowned self] outcome in
             // By now the connection may be gone, or the caller may have given up.
@@ -142,8 +200,10 @@ final class RPCNetwork {
     /// Handles a call on the server, unless the server is gray.
     private func perform(_ call: RPCCall, at server: Agent, finish: @escaping (RequestOutcome) -> Void) {
         switch server.faults.gray {
-        case nil: call.perform(finish)
-        case .error(let text)?: finish(.failure(.internal(text)))
+        case nil:
+            call.perform(finish)
+        case .error(let text)?:
+            finish(.failure(.internal(text)))
         case .stall(let time)?:
             call.isStalled = true
             guard let time else { return }
@@ -155,24 +215,31 @@ final class RPCNetwork {
     }
 
     private func sendOutcome(_ outcome: RequestOutcome, to call: RPCCall, on connection: RPCConnection) {
-        let (source, target) = (connection.ends.source, connection.ends.target)
+        let source = connection.ends.source
+        let target = connection.ends.target
         guard links.passes(from: target, to: source) else {
             call.stage = .stuckOutcome(outcome)
             return noteSilence(of: connection)
         }
+
         call.stage = .outcome
         let returned = ifOpen(connection) { [unowned self] in
             guard case .outcome = call.stage else { return }
             end(call, on: connection)
-            if call.transport == .rpc, case .success = outcome { connection.returnStream(at: now) }
+            if call.transport == .rpc, case .success = outcome {
+                connection.returnStream(at: now)
+            }
             call.complete(outcome.mapError(\.withHopPrefix))
         }
+
         machines.send(to: source, after: machines.travelTime(from: target, to: source), returned)
     }
 
     /// Ends a call. Whatever is still on its way for it has no effect.
     private func end(_ call: RPCCall, on connection: RPCConnection) {
-        if let deadline = call.deadline { machines.cancel(deadline) }
+        if let deadline = call.deadline {
+            machines.cancel(deadline)
+        }
         call.stage = .ended
         connection.calls.removeAll { $0 === call }
     }
@@ -180,21 +247,36 @@ final class RPCNetwork {
     /// Closes a connection. Its calls fail with Go's `EOF`.
     private func close(_ connection: RPCConnection) {
         remove(connection)
-        if let event = connection.keepAlive { machines.cancel(event) }
+        if let event = connection.keepAlive {
+            machines.cancel(event)
+        }
+
         let calls = connection.calls
-        for call in calls { end(call, on: connection) }
+        for call in calls {
+            end(call, on: connection)
+        }
+
         guard connection.source.incarnation == connection.sourceIncarnation else { return }
-        for call in calls { call.complete(.failure(.internal("rpc error making call: EOF"))) }
+
+        for call in calls {
+            call.complete(.failure(.internal("rpc error making call: EOF")))
+        }
     }
 
     // MARK: Changes of links and processes
 
     /// Checks every connection after a change of links, or those of an agent whose process has changed.
-    func linksChanged(at agent: Agent?) { for connection in connections(of: agent) { noteSilence(of: connection) } }
+    func linksChanged(at agent: Agent?) {
+        for connection in connections(of: agent) {
+            noteSilence(of: connection)
+        }
+    }
 
     /// Closes the connections that an agent has opened. Their calls fail.
     func closeConnections(from agent: Agent) {
-        for connection in connections(of: agent) where connection.source === agent { close(connection) }
+        for connection in connections(of: agent) where connection.source === agent {
+            close(connection)
+        }
     }
 
     /// Closes the connections of a process that has ended. Its kernel notifies the other ends that it can reach.
@@ -202,8 +284,13 @@ final class RPCNetwork {
         for connection in connections(of: agent) {
             if connection.source === agent {
                 remove(connection)
-                if let event = connection.keepAlive { machines.cancel(event) }
-                for call in connection.calls { end(call, on: connection) }
+                if let event = connection.keepAlive {
+                    machines.cancel(event)
+                }
+
+                for call in connection.calls {
+                    end(call, on: connection)
+                }
             } else if connection.openedAt != nil {
                 notifySource(of: connection)
             }
@@ -211,10 +298,16 @@ final class RPCNetwork {
     }
 
     private func notifySource(of connection: RPCConnection) {
-        let (source, target) = (connection.ends.source, connection.ends.target)
+        let source = connection.ends.source
+        let target = connection.ends.target
         guard links.passes(from: target, to: source) else { return noteSilence(of: connection) }
+
         let arrival = now + machines.travelTime(from: target, to: source)
-        machines.schedule(at: arrival, on: source, ifOpen(connection) { [unowned self] in close(connection) })
+        machines.schedule(
+            at: arrival,
+            on: source,
+            ifOpen(connection) { [unowned self] in close(connection) }
+        )
     }
 
     /// Returns true if nothing gets through or the target is frozen.
@@ -231,30 +324,42 @@ final class RPCNetwork {
     /// Starts the keep-alive timer when a connection falls silent, and stops it when the connection works again.
     private func noteSilence(of connection: RPCConnection) {
         guard let openedAt = connection.openedAt else { return }
+
         if isSilent(connection) {
             guard connection.keepAlive == nil else { return }
+
             connection.silentSince = now
             let age = (now - openedAt).nanoseconds
             let interval = Self.keepAliveInterval.nanoseconds
             let check = openedAt + .nanoseconds((age / interval + 1) * interval)
             connection.keepAlive = machines.schedule(
-                at: check + Self.keepAliveTimeout, on: connection.ends.source,
-                ifOpen(connection) { [unowned self] in close(connection) })
+                at: check + Self.keepAliveTimeout,
+                on: connection.ends.source,
+                ifOpen(connection) { [unowned self] in close(connection) }
+            )
         } else if let event = connection.keepAlive {
             machines.cancel(event)
             connection.keepAlive = nil
             let silence = now - (connection.silentSince ?? now)
             connection.silentSince = nil
             guard connection.calls.contains(where: \.isStuck) || hasLostTarget(connection) else { return }
+
             let pause = machines.random.duration(upTo: min(silence, Self.retransmissionPause))
-            machines.schedule(at: now + pause, ifOpen(connection) { [unowned self] in resume(connection) })
+            machines.schedule(
+                at: now + pause,
+                ifOpen(connection) { [unowned self] in resume(connection) }
+            )
         }
     }
 
     /// Continues the calls that were stuck, because TCP retransmits.
     private func resume(_ connection: RPCConnection) {
         guard !isSilent(connection) else { return }
-        if hasLostTarget(connection) { return close(connection) }
+
+        if hasLostTarget(connection) {
+            return close(connection)
+        }
+
         for call in connection.calls {
             switch call.stage {
             case .stuckRequest: sendRequest(call, on: connection)

@@ -69,33 +69,54 @@ struct Reply {
         self.finding = finding
     }
 
-    static func json(index: UInt64 = 0, finding: Finding = .changed, _ write: @escaping (inout JSONWriter) -> Void)
-        -> Reply
-    { Reply(body: .json(write), index: index, finding: finding) }
+    static func json(
+        index: UInt64 = 0,
+        finding: Finding = .changed,
+        _ write: @escaping (inout JSONWriter) -> Void
+    ) -> Reply {
+        Reply(body: .json(write), index: index, finding: finding)
+    }
 
-    static func json(_ value: some JSONWritable, index: UInt64 = 0, finding: Finding = .changed) -> Reply {
+    static func json(
+        _ value: some JSONWritable,
+        index: UInt64 = 0,
+        finding: Finding = .changed
+    ) -> Reply {
         .json(index: index, finding: finding) { value.write(to: &$0) }
     }
 
     /// Returns a JSON array of the visible elements, and sets `filteredByACLs` if others are hidden.
-    static func json(_ list: Visible<some JSONWritable>, index: UInt64 = 0, finding: Finding = .changed) -> Reply {
+    static func json(
+        _ list: Visible<some JSONWritable>,
+        index: UInt64 = 0,
+        finding: Finding = .changed
+    ) -> Reply {
         var reply = Reply.json(list.elements, index: index, finding: finding)
         reply.filteredByACLs = list.hidesSome
         return reply
     }
 
     /// Returns true if Consul sends the answer before it sets its late headers.
-    func isLate(in form: ResponseForm) -> Bool { metaHeaders == .late && !form.gzip }
+    func isLate(in form: ResponseForm) -> Bool {
+        metaHeaders == .late && !form.gzip
+    }
 
     /// Returns the reply of a handler that rejected a parameter and answered anyway.
     func after(_ refusal: String) -> Reply {
-        if refusal.isEmpty { return self }
+        if refusal.isEmpty {
+            return self
+        }
+
         var reply = self
-        (reply.status, reply.preface, reply.metaHeaders) = (.badRequest, refusal, .late)
+        reply.status = .badRequest
+        reply.preface = refusal
+        reply.metaHeaders = .late
         return reply
     }
 
-    static func bool(_ value: Bool) -> Reply { .json { $0.bool(value) } }
+    static func bool(_ value: Bool) -> Reply {
+        .json { $0.bool(value) }
+    }
 
     /// `200` with neither body nor content type.
     static var empty: Reply { Reply() }
@@ -138,13 +159,18 @@ final class SharedReply {
     /// Returns the reply after it has passed a server of an older release.
     func passing(_ release: ConsulRelease) -> SharedReply {
         var reply = reply
-        (reply.oldestOnTheWay, reply.version) = (min(release, reply.oldestOnTheWay ?? release), nil)
+        reply.oldestOnTheWay = min(release, reply.oldestOnTheWay ?? release)
+        reply.version = nil
         return SharedReply(reply, facts: facts)
     }
 
     func response(to caller: Caller, render: (Reply, ReadFacts?, Caller) -> Response) -> Response {
-        let (form, agent) = (caller.form, caller.agent)
-        if let known = rendered.first(where: { $0.form == form && $0.agent == agent.number }) { return known.response }
+        let form = caller.form
+        let agent = caller.agent
+        if let known = rendered.first(where: { $0.form == form && $0.agent == agent.number }) {
+            return known.response
+        }
+
         let response = render(reply, facts, caller)
         rendered.append((form, agent.number, response))
         return response
@@ -168,11 +194,17 @@ struct ServiceLookup {
     func count(on agent: Agent, at now: Instant) {
         let (query, queryTags, notFound): (Metric.Event, Metric.Event, Metric.Event) =
             withHealth
-            ? (.healthQuery, .healthQueryTags, .healthNotFound) : (.catalogQuery, .catalogQueryTags, .catalogNotFound)
+            ? (.healthQuery, .healthQueryTags, .healthNotFound)
+            : (.catalogQuery, .catalogQueryTags, .catalogNotFound)
+
         agent.metrics.count(query, [kind.rawValue, service], at: now)
         // Each tag becomes a label with the same name, and only the last one counts.
-        if let tag = tags.max() { agent.metrics.count(queryTags, [kind.rawValue, service, tag], at: now) }
-        if !isFound { agent.metrics.count(notFound, [kind.rawValue, service], at: now) }
+        if let tag = tags.max() {
+            agent.metrics.count(queryTags, [kind.rawValue, service, tag], at: now)
+        }
+        if !isFound {
+            agent.metrics.count(notFound, [kind.rawValue, service], at: now)
+        }
     }
 }
 
@@ -184,13 +216,16 @@ struct LastBody {
     mutating func share(_ body: [UInt8]) -> [UInt8] {
         guard (1 << 10..<16 << 20).contains(body.count) else { return body }
         let isSame = body.withUnsafeBytes { new in bytes.withUnsafeBytes { Self.areEqual(new, $0) } }
-        if !isSame { bytes = body }
+        if !isSame {
+            bytes = body
+        }
         return bytes
     }
 
     /// Compares eight bytes at a time; `==` takes one.
     private static func areEqual(_ a: UnsafeRawBufferPointer, _ b: UnsafeRawBufferPointer) -> Bool {
         guard a.count == b.count else { return false }
+
         return a.baseAddress == b.baseAddress
             || stride(from: 0, to: a.count, by: 8).allSatisfy { start in
                 let offset = min(start, a.count - 8)
@@ -216,18 +251,28 @@ struct BodyCache {
 
     /// Returns the reply with its body written, from the cache if possible. Replies without a version are not cached.
     mutating func written(_ reply: Reply, for caller: Caller, after last: inout LastBody) -> Reply {
-        guard let version = reply.version, case .json(let write) = reply.body, !reply.isLate(in: caller.form) else {
+        guard let version = reply.version,
+            case .json(let write) = reply.body,
+            !reply.isLate(in: caller.form)
+        else {
             return reply
         }
+
         let key = Key(target: caller.target, form: caller.form)
         let bytes: [UInt8]
-        if version != self.version { (bodies, size, self.version) = ([:], 0, version) }
+        if version != self.version {
+            bodies = [:]
+            size = 0
+            self.version = version
+        }
+
         if let known = bodies[key] {
             bytes = known
         } else {
             bytes = last.share(JSONWriter.body(caller.form, caller.agent.identity.release, write))
             keep(bytes, for: key)
         }
+
         var reply = reply
         reply.body = .bytes(bytes, contentType: "application/json")
         return reply
@@ -235,8 +280,15 @@ struct BodyCache {
 
     private mutating func keep(_ bytes: [UInt8], for key: Key) {
         let cost = bytes.count + key.target.utf8.count
-        if cost > Self.capacity / 4 { return }
-        if size + cost > Self.capacity { (bodies, size) = ([:], 0) }
+        if cost > Self.capacity / 4 {
+            return
+        }
+
+        if size + cost > Self.capacity {
+            bodies = [:]
+            size = 0
+        }
+
         size += cost
         bodies[key] = bytes
     }

@@ -32,14 +32,22 @@ struct RequestBook {
     /// The arrival time of the last message of a subscription for which a paused clock advances.
     private(set) var lastStreamArrival: Instant?
 
-    mutating func expectStreamMessage(at time: Instant) { lastStreamArrival = max(time, lastStreamArrival ?? time) }
+    mutating func expectStreamMessage(at time: Instant) {
+        lastStreamArrival = max(time, lastStreamArrival ?? time)
+    }
 
-    mutating func ignoreHangUp(of id: RequestID) { ignoringHangUps.insert(id) }
+    mutating func ignoreHangUp(of id: RequestID) {
+        ignoringHangUps.insert(id)
+    }
 
-    func ignoresHangUp(of id: RequestID) -> Bool { ignoringHangUps.contains(id) }
+    func ignoresHangUp(of id: RequestID) -> Bool {
+        ignoringHangUps.contains(id)
+    }
 
     /// Records that a request continues without its client.
-    mutating func abandon(_ id: RequestID) { abandoned.insert(id) }
+    mutating func abandon(_ id: RequestID) {
+        abandoned.insert(id)
+    }
 
     /// Returns the ID for a request of an agent itself.
     mutating func takeInternalID() -> RequestID {
@@ -58,12 +66,17 @@ struct RequestBook {
 
     var awaitsReports: Bool { !reports.isEmpty || !fetches.isEmpty }
 
-    mutating func reported(_ number: UInt64) -> ((String?) -> Void)? { reports.removeValue(forKey: number)?.proceed }
+    mutating func reported(_ number: UInt64) -> ((String?) -> Void)? {
+        reports.removeValue(forKey: number)?.proceed
+    }
 
-    mutating func accept(_ id: RequestID) { open.insert(id) }
+    mutating func accept(_ id: RequestID) {
+        open.insert(id)
+    }
 
     /// Removes a request that has its answer. Returns false if it was not open.
-    @discardableResult mutating func close(_ id: RequestID) -> Bool {
+    @discardableResult
+    mutating func close(_ id: RequestID) -> Bool {
         ignoringHangUps.remove(id)
         abandoned.remove(id)
         return open.remove(id) != nil
@@ -73,7 +86,9 @@ struct RequestBook {
     mutating func forget(_ id: RequestID) -> Bool {
         close(id)
         stalled.remove(id)
-        if let agent = awaiting[id] { localWaits.remove(id, at: agent) }
+        if let agent = awaiting[id] {
+            localWaits.remove(id, at: agent)
+        }
         return awaiting.removeValue(forKey: id) != nil
     }
 
@@ -84,39 +99,63 @@ struct RequestBook {
     }
 
     /// Notes that a request waits for another agent.
-    mutating func await(_ id: RequestID, at agent: Int) { awaiting[id] = agent }
+    mutating func await(_ id: RequestID, at agent: Int) {
+        awaiting[id] = agent
+    }
 
-    func isAwaiting(_ id: RequestID) -> Bool { awaiting[id] != nil }
+    func isAwaiting(_ id: RequestID) -> Bool {
+        awaiting[id] != nil
+    }
 
     /// Ends the wait of a request. Returns false if it no longer waited.
-    mutating func arrived(_ id: RequestID) -> Bool { awaiting.removeValue(forKey: id) != nil }
+    mutating func arrived(_ id: RequestID) -> Bool {
+        awaiting.removeValue(forKey: id) != nil
+    }
 
     /// Ends all waits of an agent. Returns the IDs of the requests that it received, in order.
     mutating func endWaits(at agent: Int) -> [RequestID] {
         let ended = awaiting.filter { $0.value == agent }.keys.sorted { $0.serial < $1.serial }
-        for id in ended { awaiting[id] = nil }
+        for id in ended {
+            awaiting[id] = nil
+        }
+
         localWaits.removeAll(at: agent)
         fetches.removeAll(at: agent)
         reports = reports.filter { $0.value.agent != agent }
         return ended
     }
 
-    mutating func stall(_ id: RequestID) { stalled.insert(id) }
+    mutating func stall(_ id: RequestID) {
+        stalled.insert(id)
+    }
 
-    mutating func resume(_ id: RequestID) { stalled.remove(id) }
+    mutating func resume(_ id: RequestID) {
+        stalled.remove(id)
+    }
 
-    mutating func relay(_ target: ReplyTarget) { relayed[target.caller.id] = target }
+    mutating func relay(_ target: ReplyTarget) {
+        relayed[target.caller.id] = target
+    }
 
-    mutating func relayed(_ id: RequestID) -> ReplyTarget? { relayed.removeValue(forKey: id) }
+    mutating func relayed(_ id: RequestID) -> ReplyTarget? {
+        relayed.removeValue(forKey: id)
+    }
 
-    mutating func pause(_ request: ForwardedRequest) { paused[ObjectIdentifier(request)] = request }
+    mutating func pause(_ request: ForwardedRequest) {
+        paused[ObjectIdentifier(request)] = request
+    }
 
-    mutating func retry(_ request: ForwardedRequest) { paused[ObjectIdentifier(request)] = nil }
+    mutating func retry(_ request: ForwardedRequest) {
+        paused[ObjectIdentifier(request)] = nil
+    }
 
     /// Removes and returns the requests that wait for a retry at an agent, oldest first.
     mutating func takePaused(at agent: Agent) -> [ForwardedRequest] {
         let taken = paused.values.filter { $0.agent === agent && $0.isCurrent }
-        for request in taken { retry(request) }
+        for request in taken {
+            retry(request)
+        }
+
         return taken.sorted { first, second in
             let firstID = first.replyTarget.caller.id
             let secondID = second.replyTarget.caller.id
@@ -162,7 +201,11 @@ struct LocalWaits {
         /// The place among all waits: those for a sync, newest first, then readers and writers, oldest first.
         fileprivate var rank = 0
 
-        init(_ caller: Caller, for condition: Condition, then proceed: @escaping () throws(ConsulError) -> Void) {
+        init(
+            _ caller: Caller,
+            for condition: Condition,
+            then proceed: @escaping () throws(ConsulError) -> Void
+        ) {
             self.caller = caller
             self.condition = condition
             self.proceed = proceed
@@ -170,13 +213,22 @@ struct LocalWaits {
 
         var isOver: Bool {
             switch condition {
-            case .sync(let ticket): caller.agent.local.syncs.isDone(ticket)
-            case .readLock(let ended): !caller.agent.local.isHeld || caller.agent.local.syncs.endedCount != ended
-            case .writeLock: !caller.agent.local.isHeld
+            case .sync(let ticket):
+                caller.agent.local.syncs.isDone(ticket)
+            case .readLock(let ended):
+                !caller.agent.local.isHeld || caller.agent.local.syncs.endedCount != ended
+            case .writeLock:
+                !caller.agent.local.isHeld
             }
         }
 
-        fileprivate var isWriter: Bool { if case .writeLock = condition { true } else { false } }
+        fileprivate var isWriter: Bool {
+            if case .writeLock = condition {
+                true
+            } else {
+                false
+            }
+        }
     }
 
     /// Sorted by rank.
@@ -195,34 +247,53 @@ struct LocalWaits {
         case .readLock:
             wait.rank = count
             place = byAgent[agent]?.firstIndex(where: \.isWriter) ?? place
-        case .writeLock: wait.rank = Int.max / 2 + count
+        case .writeLock:
+            wait.rank = Int.max / 2 + count
         }
+
         byAgent[agent, default: []].insert(wait, at: place)
     }
 
     /// Notes that an agent's syncs may have advanced.
-    mutating func changed(_ agent: Int) { if byAgent[agent] != nil { changedAgents.insert(agent) } }
+    mutating func changed(_ agent: Int) {
+        if byAgent[agent] != nil {
+            changedAgents.insert(agent)
+        }
+    }
 
     /// Removes and returns the first wait that is over.
     mutating func takeNext() -> Wait? {
         var next: Wait?
         for agent in changedAgents {
             // If the first writer cannot continue, none can.
-            guard let wait = byAgent[agent]?.first(where: { $0.isWriter || $0.isOver }), wait.isOver else {
+            guard let wait = byAgent[agent]?.first(where: { $0.isWriter || $0.isOver }),
+                wait.isOver
+            else {
                 changedAgents.remove(agent)
                 continue
             }
-            if wait.rank < next?.rank ?? .max { next = wait }
+
+            if wait.rank < next?.rank ?? .max {
+                next = wait
+            }
         }
-        if let next { remove(next.caller.id, at: next.caller.agent.number) }
+
+        if let next {
+            remove(next.caller.id, at: next.caller.agent.number)
+        }
+
         return next
     }
 
     mutating func remove(_ id: RequestID, at agent: Int) {
         guard let place = byAgent[agent]?.firstIndex(where: { $0.caller.id == id }) else { return }
         byAgent[agent]?.remove(at: place)
-        if byAgent[agent]?.isEmpty == true { removeAll(at: agent) }
+        if byAgent[agent]?.isEmpty == true {
+            removeAll(at: agent)
+        }
     }
 
-    mutating func removeAll(at agent: Int) { byAgent[agent] = nil }
+    mutating func removeAll(at agent: Int) {
+        byAgent[agent] = nil
+    }
 }

@@ -3,7 +3,9 @@
 /// The rate limits of a process: for calls to a server (`limits.request_limits`; `consul agent/consul/rate`), and for
 /// calls that an agent makes (`limits.rpc_rate`).
 struct RequestLimits: Sendable {
-    enum Mode: String, Sendable { case disabled, permissive, enforcing }
+    enum Mode: String, Sendable {
+        case disabled, permissive, enforcing
+    }
 
     private(set) var mode = Mode.disabled
     private var reads = TokenBucket(rate: .unlimited, burst: 0)
@@ -13,7 +15,9 @@ struct RequestLimits: Sendable {
     /// The burst size, in seconds' worth of requests.
     private static let burstFactor = 10
 
-    init(_ limits: AgentConfiguration.Limits) { adopt(limits) }
+    init(_ limits: AgentConfiguration.Limits) {
+        adopt(limits)
+    }
 
     /// Applies new settings. A limit that has not changed keeps its remaining tokens.
     mutating func adopt(_ limits: AgentConfiguration.Limits) {
@@ -24,7 +28,9 @@ struct RequestLimits: Sendable {
     }
 
     private static func adopt(_ rate: RateLimit, _ burst: Int, by bucket: inout TokenBucket) {
-        if bucket.rate != rate || bucket.burst != burst { bucket = TokenBucket(rate: rate, burst: burst) }
+        if bucket.rate != rate || bucket.burst != burst {
+            bucket = TokenBucket(rate: rate, burst: burst)
+        }
     }
 
     /// Consul rounds down to whole requests, so a rate below one per second allows none.
@@ -38,7 +44,10 @@ struct RequestLimits: Sendable {
 
     /// Counts a call to a server. Returns false if it exceeds the limit, even if the mode is permissive.
     mutating func allows(_ kind: RPCSpec.Kind, at now: Instant) -> Bool {
-        if mode == .disabled { return true }
+        if mode == .disabled {
+            return true
+        }
+
         switch kind {
         case .read: return reads.allows(at: now)
         case .write: return writes.allows(at: now)
@@ -47,7 +56,9 @@ struct RequestLimits: Sendable {
     }
 
     /// Counts a call that the agent is about to make. Returns false if it exceeds the limit.
-    mutating func allowsCall(at now: Instant) -> Bool { calls.allows(at: now) }
+    mutating func allowsCall(at now: Instant) -> Bool {
+        calls.allows(at: now)
+    }
 }
 
 /// A rate limiter that allows bursts (Go's `golang.org/x/time/rate`).
@@ -72,10 +83,12 @@ struct TokenBucket: Sendable {
             tokens = max(-1, tokens - 1)
             return tokens >= 0
         }
+
         let elapsed = filledAt.map { max(0, Double((now - $0).nanoseconds)) } ?? 0
         filledAt = now
         tokens = min(Double(burst), tokens + elapsed / 1_000_000_000 * rate)
         guard tokens >= 1 else { return false }
+
         tokens -= 1
         return true
     }
@@ -84,7 +97,9 @@ struct TokenBucket: Sendable {
 /// The name and kind of the RPC that Consul would use for a request
 /// (`consul agent/rpc/middleware/rate_limit_mappings.go`).
 struct RPCSpec: Equatable {
-    enum Kind { case read, write, exempt }
+    enum Kind {
+        case read, write, exempt
+    }
 
     /// Such as `KVS.Get`.
     let name: String
@@ -96,8 +111,14 @@ struct RPCSpec: Equatable {
             kind = .read
             return
         }
+
         let isRead: Bool
-        if case .read = operation { isRead = true } else { isRead = false }
+        if case .read = operation {
+            isRead = true
+        } else {
+            isRead = false
+        }
+
         let path = caller.path
         guard path.hasPrefix("/v1/") else {
             // An agent's own call: anti-entropy.
@@ -105,6 +126,7 @@ struct RPCSpec: Equatable {
             kind = isRead ? .read : .write
             return
         }
+
         name = Self.name(String(path.dropFirst(4)), caller.query, isRead: isRead)
         let isExempt = name.hasPrefix("Operator.") || name.hasPrefix("Status.") || operation.transport == .ownConnection
         kind = isExempt ? .exempt : isRead ? .read : .write
@@ -115,10 +137,14 @@ struct RPCSpec: Equatable {
             let words = query.split(separator: "&").map { $0.prefix { $0 != "=" } }
             return words.contains("keys") ? "KVS.ListKeys" : words.contains("recurse") ? "KVS.List" : "KVS.Get"
         }
+
         for entry in table where path.hasPrefix(entry.path) {
             let found = isRead ? entry.read : entry.write
-            if !found.isEmpty { return found }
+            if !found.isEmpty {
+                return found
+            }
         }
+
         let part = path.prefix { $0 != "/" }
         return "\(part.prefix(1).uppercased())\(part.dropFirst()).\(isRead ? "Get" : "Apply")"
     }

@@ -3,17 +3,29 @@
 /// Turns replies into responses. No other code adds the shared headers (`consul agent/http.go setMeta`, `wrap`).
 enum Stamp {
     /// Returns the response to a call, with the headers of every API answer.
-    static func response(_ reply: Reply, facts: ReadFacts?, form: ResponseForm, agent: Agent) -> Response {
+    static func response(
+        _ reply: Reply,
+        facts: ReadFacts?,
+        form: ResponseForm,
+        agent: Agent
+    ) -> Response {
         var response = Response(status: reply.status)
         let isTooLate = reply.isLate(in: form)
         stampShared(&response.headers, agent: agent, hasAPIHeaders: reply.hasAPIHeaders)
+
         if let contact = reply.contact {
             stamp(&response.headers, lastContact: contact.lastContact, knownLeader: contact.knownLeader)
         } else if let facts {
-            if reply.metaHeaders != .none && !isTooLate { stamp(&response.headers, index: reply.index, facts: facts) }
+            if reply.metaHeaders != .none && !isTooLate {
+                stamp(&response.headers, index: reply.index, facts: facts)
+            }
             stamp(&response.headers, facts.cache)
         }
-        if reply.filteredByACLs && !isTooLate { response.headers.add(.consulResultsFilteredByACLs, "true") }
+
+        if reply.filteredByACLs && !isTooLate {
+            response.headers.add(.consulResultsFilteredByACLs, "true")
+        }
+
         add(reply, to: &response, form: form, agent.identity.release)
         return response
     }
@@ -25,31 +37,55 @@ enum Stamp {
         return response
     }
 
-    private static func add(_ reply: Reply, to response: inout Response, form: ResponseForm, _ release: ConsulRelease) {
+    private static func add(
+        _ reply: Reply,
+        to response: inout Response,
+        form: ResponseForm,
+        _ release: ConsulRelease
+    ) {
         if !reply.isLate(in: form) {
-            for field in reply.headers.fields { response.headers.add(field.name, field.value) }
+            for field in reply.headers.fields {
+                response.headers.add(field.name, field.value)
+            }
         }
+
         switch reply.body {
-        case .none: break
+        case .none:
+            break
         case .json(let write):
             // Only failed transactions have this status. Consul's handler writes them itself.
             let isFailure = reply.status == .conflict && release.has(.charset)
             let type = isFailure ? "application/json; charset=utf-8" : "application/json"
-            response.headers.add(.contentType, reply.isLate(in: form) ? "text/plain; charset=utf-8" : type)
+            response.headers.add(
+                .contentType,
+                reply.isLate(in: form) ? "text/plain; charset=utf-8" : type
+            )
             response.body = JSONWriter.body(form, min(release, reply.oldestOnTheWay ?? release), write)
         case .text(let text):
             response.headers.add(.contentType, "text/plain; charset=utf-8")
             response.body = Array(text.utf8)
         case .bytes(let bytes, let contentType):
-            if let contentType { response.headers.add(.contentType, contentType) }
+            if let contentType {
+                response.headers.add(.contentType, contentType)
+            }
             response.body = bytes
         }
-        if !reply.preface.isEmpty { response.body.insert(contentsOf: reply.preface.utf8, at: 0) }
-        if form.gzip && response.body.count >= AcceptEncoding.minimumSize { compress(&response) }
+
+        if !reply.preface.isEmpty {
+            response.body.insert(contentsOf: reply.preface.utf8, at: 0)
+        }
+        if form.gzip && response.body.count >= AcceptEncoding.minimumSize {
+            compress(&response)
+        }
     }
 
     /// Returns the response for an error, with index headers if `facts` is given.
-    static func refusal(_ error: ConsulError, facts: ReadFacts?, form: ResponseForm, agent: Agent) -> Response {
+    static func refusal(
+        _ error: ConsulError,
+        facts: ReadFacts?,
+        form: ResponseForm,
+        agent: Agent
+    ) -> Response {
         response(Reply(error.status, body: .text(error.message)), facts: facts, form: form, agent: agent)
     }
 
@@ -60,34 +96,56 @@ enum Stamp {
     }
 
     private static func stampShared(_ headers: inout HTTPHeaders, agent: Agent, hasAPIHeaders: Bool) {
-        if hasAPIHeaders { for (name, value) in agent.requests.responseHeaders { headers[name] = value } }
-        if let clock = agent.wrongClock { headers.add(.date, Timestamp.httpDate(nanoseconds: clock().nanoseconds)) }
+        if hasAPIHeaders {
+            for (name, value) in agent.requests.responseHeaders {
+                headers[name] = value
+            }
+        }
+
+        if let clock = agent.wrongClock {
+            headers.add(.date, Timestamp.httpDate(nanoseconds: clock().nanoseconds))
+        }
+
         headers.add(.vary, "Accept-Encoding")
         guard hasAPIHeaders else { return }
-        if agent.requests.translatesWANAddresses { headers.add(.consulTranslateAddresses, "true") }
+
+        if agent.requests.translatesWANAddresses {
+            headers.add(.consulTranslateAddresses, "true")
+        }
+
         headers.add(.consulDefaultACLPolicy, agent.requests.defaultACLPolicy)
     }
 
     private static func stamp(
-        _ headers: inout HTTPHeaders, lastContact: Duration, index: UInt64? = nil, knownLeader: Bool
+        _ headers: inout HTTPHeaders,
+        lastContact: Duration,
+        index: UInt64? = nil,
+        knownLeader: Bool
     ) {
         headers.add(.consulLastContact, String(max(0, lastContact.nanoseconds / 1_000_000)))
         // Never 0: `?index=0` does not block, so a client would spin. Raft's first entry is internal, so 1 is never a
         // user's.
-        if let index { headers.add(.consulIndex, String(max(1, index))) }
+        if let index {
+            headers.add(.consulIndex, String(max(1, index)))
+        }
+
         headers.add(.consulKnownLeader, knownLeader ? "true" : "false")
     }
 
     private static func stamp(_ headers: inout HTTPHeaders, index: UInt64, facts: ReadFacts) {
         stamp(&headers, lastContact: facts.lastContact, index: index, knownLeader: facts.knownLeader)
-        if let consistency = facts.consistency { headers.add(.consulEffectiveConsistency, consistency) }
+        if let consistency = facts.consistency {
+            headers.add(.consulEffectiveConsistency, consistency)
+        }
         headers.add(.consulQueryBackend, facts.backend)
     }
 
     private static func stamp(_ headers: inout HTTPHeaders, _ cache: ReadFacts.CacheFacts?) {
         guard let cache else { return }
         headers.add(.cache, cache.isHit ? "HIT" : "MISS")
-        if cache.isHit { headers.add(.age, String(cache.age.nanoseconds / 1_000_000_000)) }
+        if cache.isHit {
+            headers.add(.age, String(cache.age.nanoseconds / 1_000_000_000))
+        }
     }
 
     private static func compress(_ response: inout Response) {
@@ -98,10 +156,16 @@ enum Stamp {
 
 extension JSONWriter {
     /// Returns a response body. An indented one usually ends with a newline.
-    static func body(_ form: ResponseForm, _ release: ConsulRelease, _ write: (inout JSONWriter) -> Void) -> [UInt8] {
+    static func body(
+        _ form: ResponseForm,
+        _ release: ConsulRelease,
+        _ write: (inout JSONWriter) -> Void
+    ) -> [UInt8] {
         var json = JSONWriter(pretty: form.pretty, reserving: 512, release)
         write(&json)
-        if form.pretty && !form.omitsNewline { json.newline() }
+        if form.pretty && !form.omitsNewline {
+            json.newline()
+        }
         return json.bytes
     }
 }

@@ -94,8 +94,17 @@ struct StreamConnections {
 /// The errors of streams. gRPC's status `Unavailable` becomes a 503.
 extension ConsulError {
     static let streamEndOfFile = ConsulError(.serviceUnavailable, "error reading from server: EOF")
-    static let keepAliveFailed = ConsulError(.serviceUnavailable, "keepalive ping failed to receive ACK within timeout")
-    static let noServerAddresses = ConsulError(.serviceUnavailable, "resolver error: resolver produced no addresses")
+
+    static let keepAliveFailed = ConsulError(
+        .serviceUnavailable,
+        "keepalive ping failed to receive ACK within timeout"
+    )
+
+    static let noServerAddresses = ConsulError(
+        .serviceUnavailable,
+        "resolver error: resolver produced no addresses"
+    )
+
     static let publisherShuttingDown = ConsulError.internal("subscription closed by server, server is shutting down")
     static let subscriberShuttingDown = ConsulError.internal("grpc: the client connection is closing")
     /// The server asks the agent to discard its view and to subscribe again.
@@ -103,6 +112,9 @@ extension ConsulError {
 
     static func streamRefused(by server: AgentIdentity, from agent: AgentIdentity) -> ConsulError {
         let dial = "dial tcp \(agent.address.withPort(0))->\(server.serverAddress): connect: connection refused"
-        return ConsulError(.serviceUnavailable, "connection error: desc = \"transport: Error while dialing: \(dial)\"")
+        return ConsulError(
+            .serviceUnavailable,
+            "connection error: desc = \"transport: Error while dialing: \(dial)\""
+        )
     }
 }

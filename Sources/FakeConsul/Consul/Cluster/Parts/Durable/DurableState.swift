@@ -36,7 +36,8 @@ struct DurableStateBuilder {
         case .vote(let term, let votedFor):
             self.term = term
             self.votedFor = votedFor
-        case .truncate(let index): truncate(from: index)
+        case .truncate(let index):
+            truncate(from: index)
         case .entry(let entry):
             truncate(from: entry.index)
             if let last = entries.last, last.index + 1 != entry.index {
@@ -49,28 +50,44 @@ struct DurableStateBuilder {
     func finish() throws(FormatError) -> DurableState {
         var state = DurableState()
         state.raft.term = max(term, entries.last?.term ?? 0)
+
         // A vote counts in its own term only.
         state.raft.votedFor = state.raft.term == term ? votedFor : nil
         state.state = snapshot?.state
         let covered = snapshot?.mark.index ?? 0
-        if let snapshot { state.raft.log.reset(to: snapshot.mark) }
+        if let snapshot {
+            state.raft.log.reset(to: snapshot.mark)
+        }
+
         guard let first = entries.first?.index else { return isCutBootstrap ? DurableState() : state }
         guard first <= covered + 1 else {
             throw FormatError("the entries from \(covered + 1) to \(first - 1) are missing")
         }
         guard agreesWithSnapshot else { return state }
-        for entry in entries where entry.index > covered { state.raft.log.append(entry) }
+
+        for entry in entries where entry.index > covered {
+            state.raft.log.append(entry)
+        }
+
         return state
     }
 
     /// True if the process ended during a bootstrap, which then starts again. No vote is forgotten, because there is
     /// none before term 1.
-    private var isCutBootstrap: Bool { snapshot == nil && entries.isEmpty && term <= 1 && votedFor == nil }
+    private var isCutBootstrap: Bool {
+        snapshot == nil && entries.isEmpty && term <= 1 && votedFor == nil
+    }
 
     /// False if the process ended after storing a snapshot from outside, but before removing the older entries. Those
     /// entries are then ignored.
     private var agreesWithSnapshot: Bool {
-        guard let mark = snapshot?.mark, let first = entries.first?.index, first <= mark.index else { return true }
+        guard let mark = snapshot?.mark,
+            let first = entries.first?.index,
+            first <= mark.index
+        else {
+            return true
+        }
+
         let offset = mark.index - first
         return offset < entries.count && entries[Int(offset)].term == mark.term
     }
@@ -135,6 +152,8 @@ extension DurableSnapshot: BinaryCodable {
     init(from reader: inout BinaryReader) throws(FormatError) {
         mark = try reader.value()
         state = try reader.value()
-        guard state.appliedIndex <= mark.index else { throw FormatError("the state is newer than its snapshot") }
+        guard state.appliedIndex <= mark.index else {
+            throw FormatError("the state is newer than its snapshot")
+        }
     }
 }

@@ -6,6 +6,7 @@ extension LogEntry: BinaryCodable where Command: BinaryCodable {
         writer.value(index)
         writer.value(term)
         writer.value(proposedAt)
+
         switch kind {
         case .command(let command): writer.choice(1, command)
         case .noop: writer.choice(2)
@@ -17,8 +18,10 @@ extension LogEntry: BinaryCodable where Command: BinaryCodable {
     init(from reader: inout BinaryReader) throws(FormatError) {
         index = try reader.raftNumber()
         guard index > 0 else { throw FormatError("a log begins at 1, not at 0") }
+
         term = try reader.raftNumber()
         proposedAt = try reader.value()
+
         switch try reader.byte() {
         case 1: kind = .command(try reader.value())
         case 2: kind = .noop
@@ -45,12 +48,20 @@ extension SnapshotMark: BinaryCodable {
     }
 }
 
-extension RaftConfiguration: BinaryRecord { mutating func fields(_ io: inout some BinaryFields) { io(&servers) } }
+extension RaftConfiguration: BinaryRecord {
+    mutating func fields(_ io: inout some BinaryFields) {
+        io(&servers)
+    }
+}
 
 extension RaftServer: BinaryRecord {
-    init() { self.init(suffrage: .voter, id: ServerID(""), address: "") }
+    init() {
+        self.init(suffrage: .voter, id: ServerID(""), address: "")
+    }
 
-    mutating func fields(_ io: inout some BinaryFields) { io(&suffrage, &id, &address) }
+    mutating func fields(_ io: inout some BinaryFields) {
+        io(&suffrage, &id, &address)
+    }
 }
 
 extension RaftServer.Suffrage: BinaryCodable {}

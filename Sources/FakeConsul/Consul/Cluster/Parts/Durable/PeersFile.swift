@@ -12,7 +12,8 @@ enum PeersFile {
         /// The lines for the server's log.
         var messages: [String] {
             switch self {
-            case .ignored: ["deleted peers.json file (see peers.info for details)"]
+            case .ignored:
+                ["deleted peers.json file (see peers.info for details)"]
             case .recovered:
                 [
                     "found peers.json file, recovering Raft configuration...",
@@ -51,14 +52,27 @@ enum PeersFile {
     /// Reads the format of Raft protocol 3, which is the only one that Consul still runs.
     static func configuration(in file: [UInt8]) throws(FormatError) -> RaftConfiguration {
         let shape = JSONStruct.plain("raft.configEntry", unknownFields: .ignored)
-        let servers = try JSONObjectReader.readList(JSONParser.parse(file), type: "[]raft.configEntry", of: shape) {
-            entry in
+        let servers = try JSONObjectReader.readList(
+            JSONParser.parse(file),
+            type: "[]raft.configEntry",
+            of: shape
+        ) { entry in
             let id = ServerID(entry.string("id", type: "raft.ServerID"))
             let address = entry.string("address", type: "raft.ServerAddress")
-            return RaftServer(suffrage: entry.bool("non_voter") ? .nonvoter : .voter, id: id, address: address)
+            return RaftServer(
+                suffrage: entry.bool("non_voter") ? .nonvoter : .voter,
+                id: id,
+                address: address
+            )
         }
+
         let configuration = RaftConfiguration(servers: servers)
-        do throws(RaftError) { try configuration.validate() } catch { throw FormatError(error.message) }
+        do throws(RaftError) {
+            try configuration.validate()
+        } catch {
+            throw FormatError(error.message)
+        }
+
         return configuration
     }
 }
@@ -72,18 +86,29 @@ extension AgentPlan {
     mutating func recover(from file: [UInt8]) throws(FormatError) -> (log: DurableChange, mark: LocalFile) {
         let prefix = "Failed to start Consul server: Failed to start Raft: "
         let members: RaftConfiguration
-        do throws(FormatError) { members = try PeersFile.configuration(in: file) } catch {
+        do throws(FormatError) {
+            members = try PeersFile.configuration(in: file)
+        } catch {
             throw FormatError(prefix + "recovery failed to parse peers.json: \(error.message)")
         }
+
         var state = durable ?? DurableState()
-        if losesLog { state.raft.log.truncate(from: state.raft.log.snapshotIndex + 1) }
+        if losesLog {
+            state.raft.log.truncate(from: state.raft.log.snapshotIndex + 1)
+        }
+
         guard !state.raft.log.isEmpty else {
             let reason = "refused to recover cluster with no initial state, this is probably an operator error"
             throw FormatError(prefix + "recovery failed: \(reason)")
         }
+
         let mark = SnapshotMark(
-            index: state.raft.log.lastIndex, term: state.raft.log.lastTerm, configuration: members,
-            configurationIndex: 1)
+            index: state.raft.log.lastIndex,
+            term: state.raft.log.lastTerm,
+            configuration: members,
+            configurationIndex: 1
+        )
+
         let snapshot = DurableSnapshot(mark: mark, state: applyingAllEntries(of: state))
         state.raft.log.reset(to: mark)
         state.state = snapshot.state
@@ -92,17 +117,29 @@ extension AgentPlan {
         durable = state
         registrations.carryOut(markFile)
         peersFile = .recovered
-        return (.replace(snapshot: snapshot.binaryForm, records: state.raft.records(after: mark.index)), markFile)
+        return (
+            .replace(
+                snapshot: snapshot.binaryForm,
+                records: state.raft.records(after: mark.index)
+            ),
+            markFile
+        )
     }
 
     private func applyingAllEntries(of state: DurableState) -> StateSnapshot {
         let store = StateStore(identity.release)
-        if let range = IPNetwork(configuration.connect.virtualRangeV4) { store.virtualRange = range }
-        if let snapshot = state.state { store.restore(snapshot) }
+        if let range = IPNetwork(configuration.connect.virtualRangeV4) {
+            store.virtualRange = range
+        }
+        if let snapshot = state.state {
+            store.restore(snapshot)
+        }
+
         for entry in state.raft.log.heldEntries where entry.index > state.raft.log.snapshotIndex {
             guard case .command(let command) = entry.kind else { continue }
             _ = store.apply(command, index: entry.index, at: entry.proposedAt)
         }
+
         // Consul's snapshots have no lock delays.
         store.kv.lockDelays.ends = [:]
         return store.snapshot
@@ -111,7 +148,11 @@ extension AgentPlan {
     /// True if the server starts from a recovery, so that it waits for its heartbeat timeout even as the only voter.
     /// A server that has moved to the world of other processes meanwhile is known by its log.
     var startsFromRecovery: Bool {
-        guard let log = durable?.raft.log, registrations.file(PeersFile.markName) != nil else { return false }
+        guard let log = durable?.raft.log,
+            registrations.file(PeersFile.markName) != nil
+        else {
+            return false
+        }
         return peersFile == .recovered || !bootstrapsAlone && log.lastIndex == log.snapshotIndex
     }
 }

@@ -13,9 +13,13 @@ final class GossipEvent {
     /// The processes that have received the event and can pass it on, by agent number and incarnation.
     private(set) var holders: [(agent: Int, incarnation: Int)] = []
 
-    init(deliver: @escaping (Agent) -> Void) { self.deliver = deliver }
+    init(deliver: @escaping (Agent) -> Void) {
+        self.deliver = deliver
+    }
 
     func addHolder(_ agent: Agent) {
-        if holders.count < Self.maxHolders { holders.append((agent.number, agent.incarnation)) }
+        if holders.count < Self.maxHolders {
+            holders.append((agent.number, agent.incarnation))
+        }
     }
 }

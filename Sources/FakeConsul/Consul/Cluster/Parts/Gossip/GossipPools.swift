@@ -47,13 +47,18 @@ struct GossipPools {
     }
 
     /// Returns true if servers of the two datacenters find each other by themselves.
-    func areFederated(_ first: String, _ second: String) -> Bool { federations[first] == federations[second] }
+    func areFederated(_ first: String, _ second: String) -> Bool {
+        federations[first] == federations[second]
+    }
 
     /// Brings a datacenter into another's federation. With its own name, a new one starts a federation.
     mutating func federate(_ datacenter: String, with other: String) {
-        let (old, new) = (federations[datacenter], federations[other] ?? other)
+        let old = federations[datacenter]
+        let new = federations[other] ?? other
         federations[datacenter] = new
-        if let old { federations = federations.mapValues { $0 == old ? new : $0 } }
+        if let old {
+            federations = federations.mapValues { $0 == old ? new : $0 }
+        }
     }
 
     /// Runs the closure on the pool of an agent's datacenter. A new pool takes its settings from this agent.
@@ -63,7 +68,11 @@ struct GossipPools {
             &lan[
                 datacenter,
                 default: GossipPool(
-                    timings: GossipTimings(lan: agent.configuration), random: random.fork("lan \(datacenter)"))])
+                    timings: GossipTimings(lan: agent.configuration),
+                    random: random.fork("lan \(datacenter)")
+                )
+            ]
+        )
     }
 
     /// Notes how long a starting agent is remembered after a failure (`advertise_reconnect_timeout`), and the settings
@@ -73,13 +82,20 @@ struct GossipPools {
         let advertised = leave.advertisedReconnectTimeout
         inLAN(of: agent) { $0.reconnectTimeouts[agent.number] = advertised > .zero ? advertised : nil }
         guard agent.identity.isServer else { return }
+
         wan.timings.adopt(agent.configuration.gossipWAN, wan: true)
-        if leave.reconnectTimeoutWAN > .zero { wan.timings.reconnectTimeout = leave.reconnectTimeoutWAN }
+        if leave.reconnectTimeoutWAN > .zero {
+            wan.timings.reconnectTimeout = leave.reconnectTimeoutWAN
+        }
     }
 
-    mutating func takeLANNews(of datacenter: String) -> [GossipPool.News] { lan[datacenter]?.takeNews() ?? [] }
+    mutating func takeLANNews(of datacenter: String) -> [GossipPool.News] {
+        lan[datacenter]?.takeNews() ?? []
+    }
 
-    mutating func inWAN<Result>(_ body: (inout GossipPool) -> Result) -> Result { body(&wan) }
+    mutating func inWAN<Result>(_ body: (inout GossipPool) -> Result) -> Result {
+        body(&wan)
+    }
 
     /// Returns true, once, if the agent's last join to a pool failed.
     mutating func takeLostJoin(of agent: Agent, wan: Bool) -> Bool {
@@ -89,7 +105,9 @@ struct GossipPools {
     /// Runs the closure on every pool that the agent is in.
     mutating func inPools(of agent: Agent, _ body: (inout GossipPool) -> Void) {
         inLAN(of: agent, body)
-        if agent.identity.isServer { body(&wan) }
+        if agent.identity.isServer {
+            body(&wan)
+        }
     }
 
     mutating func inAll(_ body: (inout GossipPool) -> Void) {
@@ -108,7 +126,9 @@ extension GossipTimings {
         self = .lan
         adopt(configuration.gossipLAN, wan: false)
         let reconnect = configuration.leave.reconnectTimeoutLAN
-        if reconnect > .zero { reconnectTimeout = reconnect }
+        if reconnect > .zero {
+            reconnectTimeout = reconnect
+        }
     }
 
     mutating func adopt(_ gossip: AgentConfiguration.Gossip, wan: Bool) {
@@ -116,7 +136,10 @@ extension GossipTimings {
         probeInterval = gossip.probeInterval
         suspicionMultiplier = gossip.suspicionMultiplier
         gossipSpread = timings.gossipSpread(
-            every: gossip.gossipInterval, to: gossip.gossipNodes, insteadOf: settings.gossipInterval)
+            every: gossip.gossipInterval,
+            to: gossip.gossipNodes,
+            insteadOf: settings.gossipInterval
+        )
     }
 }
 

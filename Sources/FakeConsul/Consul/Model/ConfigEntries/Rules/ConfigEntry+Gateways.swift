@@ -6,15 +6,25 @@ extension ConfigEntry {
         try validateMeta()
         let tls = body.record("TLS") ?? ConfigSchema["GatewayTLSConfig"].zero
         try TLSRule.validate(tls)
-        if release.has(.gatewaySDS) { try TLSRule.requireCluster(tls, place: "gateway") }
+
+        if release.has(.gatewaySDS) {
+            try TLSRule.requireCluster(tls, place: "gateway")
+        }
+
         var ports: Set<Int64> = []
         for listener in body.records("Listeners") {
             let port = listener.int("Port")
             try ConfigRule.require(ports.insert(port).inserted, "port \(port) declared on two listeners")
             try Self.validate(listener: listener, port: port)
+
             if release.has(.gatewaySDS) {
-                try TLSRule.requireCluster(listener.record("TLS"), or: tls, place: "listener on port \(port)")
+                try TLSRule.requireCluster(
+                    listener.record("TLS"),
+                    or: tls,
+                    place: "listener on port \(port)"
+                )
             }
+
             try Self.validate(servicesOf: listener, port: port, gatewayTLS: tls)
         }
     }
@@ -23,19 +33,27 @@ extension ConfigEntry {
         let named = listener.text("Protocol")
         try ConfigRule.require(
             named == "tcp" || ConfigRule.isHTTPLike(named),
-            "protocol must be 'tcp', 'http', 'http2', or 'grpc'. '\(named)' is an unsupported protocol")
+            "protocol must be 'tcp', 'http', 'http2', or 'grpc'. '\(named)' is an unsupported protocol"
+        )
+
         let services = listener.records("Services")
         try ConfigRule.require(!services.isEmpty, "No service declared for listener with port \(port)")
         try ConfigRule.require(
             ConfigRule.isHTTPLike(named) || services.count == 1,
             "Multiple services per listener are only supported for L7 protocols, 'http', 'grpc' and 'http2' "
-                + "(listener on port \(port))")
-        if let tls = listener.record("TLS") { try TLSRule.validate(tls) }
+                + "(listener on port \(port))"
+        )
+
+        if let tls = listener.record("TLS") {
+            try TLSRule.validate(tls)
+        }
     }
 
-    private static func validate(servicesOf listener: ConfigRecord, port: Int64, gatewayTLS: ConfigRecord)
-        throws(FormatError)
-    {
+    private static func validate(
+        servicesOf listener: ConfigRecord,
+        port: Int64,
+        gatewayTLS: ConfigRecord
+    ) throws(FormatError) {
         let place = "(listener on port \(port))"
         var hosts: Set<[UInt8]> = []
         var names: Set<[UInt8]> = []
@@ -43,19 +61,25 @@ extension ConfigEntry {
             try validate(ingressService: service, protocol: listener.text("Protocol"), port: port)
             try ConfigRule.require(
                 names.insert(Array(service.text("Name").utf8)).inserted,
-                "Service \(service.text("Name")) cannot be added multiple times \(place)")
+                "Service \(service.text("Name")) cannot be added multiple times \(place)"
+            )
+
             try IngressCertificates(gateway: gatewayTLS, listener: listener, port: port).validate(service)
             for host in service.texts("Hosts") {
                 try ConfigRule.require(
-                    hosts.insert(Array(host.utf8)).inserted, "Hosts must be unique within a specific listener \(place)")
+                    hosts.insert(Array(host.utf8)).inserted,
+                    "Hosts must be unique within a specific listener \(place)"
+                )
                 try validate(host: host, isSecure: gatewayTLS.flag("Enabled"))
             }
         }
     }
 
-    private static func validate(ingressService service: ConfigRecord, protocol named: String, port: Int64)
-        throws(FormatError)
-    {
+    private static func validate(
+        ingressService service: ConfigRecord,
+        protocol named: String,
+        port: Int64
+    ) throws(FormatError) {
         let place = "(listener on port \(port))"
         let name = service.text("Name")
         for (field, what) in [("RequestHeaders", "request"), ("ResponseHeaders", "response")] {
@@ -63,30 +87,47 @@ extension ConfigEntry {
             try ConfigRule.require(
                 !isSet || ConfigRule.isHTTPLike(named),
                 "\(what) headers only valid for http, http2 and grpc protocols "
-                    + "(service \(GoQuote.quote(name)) on listener on port \(port))")
+                    + "(service \(GoQuote.quote(name)) on listener on port \(port))"
+            )
         }
+
         if named == "tcp" {
-            try ConfigRule.require(name != "*", "Wildcard service name is only valid for protocol = 'http' \(place)")
+            try ConfigRule.require(
+                name != "*",
+                "Wildcard service name is only valid for protocol = 'http' \(place)"
+            )
+
             try ConfigRule.require(
                 !service.has("Hosts"),
-                "Associating hosts to a service is not supported for the \(named) protocol \(place)")
+                "Associating hosts to a service is not supported for the \(named) protocol \(place)"
+            )
         }
+
         try ConfigRule.require(!name.isEmpty, "Service name cannot be blank \(place)")
         try ConfigRule.require(
-            name != "*" || !service.has("Hosts"), "Associating hosts to a wildcard service is not supported \(place)")
+            name != "*" || !service.has("Hosts"),
+            "Associating hosts to a wildcard service is not supported \(place)"
+        )
     }
 
     private static func validate(host: String, isSecure: Bool) throws(FormatError) {
         if host == "*" {
             return try ConfigRule.require(
                 !isSecure,
-                "Host '*' is not allowed when TLS is enabled, all hosts must be valid DNS records to add as a DNSSAN")
+                "Host '*' is not allowed when TLS is enabled, all hosts must be valid DNS records to add as a DNSSAN"
+            )
         }
+
         let quoted = GoQuote.quote(host)
-        try ConfigRule.require(ConfigRule.isDomainName(host), "Host \(quoted) must be a valid DNS hostname")
+        try ConfigRule.require(
+            ConfigRule.isDomainName(host),
+            "Host \(quoted) must be a valid DNS hostname"
+        )
+
         try ConfigRule.require(
             !hasInnerWildcard(host),
-            "Host \(quoted) is not valid, a wildcard specifier is only allowed as the leftmost label")
+            "Host \(quoted) is not valid, a wildcard specifier is only allowed as the leftmost label"
+        )
     }
 
     /// Returns true if the host has a `*` other than in a leading `*.`.
@@ -106,11 +147,14 @@ extension ConfigEntry {
             let quoted = GoQuote.quote(name)
             try ConfigRule.require(
                 seen.insert(Array(name.utf8)).inserted,
-                "Service \(quoted) was specified more than once within a namespace")
+                "Service \(quoted) was specified more than once within a namespace"
+            )
+
             let files = ["CertFile", "KeyFile", "CAFile"].map { service.has($0) }
             try ConfigRule.require(
                 !(files[0] || files[1]) || files == [true, true, true],
-                "Service \(quoted) must have a CertFile, CAFile, and KeyFile specified for TLS origination")
+                "Service \(quoted) must have a CertFile, CAFile, and KeyFile specified for TLS origination"
+            )
         }
     }
 }
@@ -128,32 +172,51 @@ private struct IngressCertificates {
         self.port = port
     }
 
-    private static func hasCluster(_ sds: ConfigRecord?) -> Bool { sds?.has("ClusterName") ?? false }
-    private static func hasCertificate(_ sds: ConfigRecord?) -> Bool { sds?.has("CertResource") ?? false }
+    private static func hasCluster(_ sds: ConfigRecord?) -> Bool {
+        sds?.has("ClusterName") ?? false
+    }
+
+    private static func hasCertificate(_ sds: ConfigRecord?) -> Bool {
+        sds?.has("CertResource") ?? false
+    }
 
     func validate(_ service: ConfigRecord) throws(FormatError) {
         let gatewayCluster = Self.hasCluster(gateway)
-        let (cluster, certificate) = (Self.hasCluster(listener), Self.hasCertificate(listener))
+        let cluster = Self.hasCluster(listener)
+        let certificate = Self.hasCertificate(listener)
         try ConfigRule.require(
-            gatewayCluster || !Self.hasCertificate(gateway), "TLS.SDS.ClusterName is required if CertResource is set")
+            gatewayCluster || !Self.hasCertificate(gateway),
+            "TLS.SDS.ClusterName is required if CertResource is set"
+        )
+
         try ConfigRule.require(
             !gatewayCluster || Self.hasCertificate(gateway) || certificate,
-            "TLS.SDS.CertResource is required if ClusterName is set for gateway (listener on port \(port))")
+            "TLS.SDS.CertResource is required if ClusterName is set for gateway (listener on port \(port))"
+        )
+
         try ConfigRule.require(
             !cluster || certificate,
-            "TLS.SDS.CertResource is required if ClusterName is set for listener (listener on port \(port))")
+            "TLS.SDS.CertResource is required if ClusterName is set for listener (listener on port \(port))"
+        )
+
         try ConfigRule.require(
             !certificate || cluster || gatewayCluster,
-            "TLS.SDS.ClusterName is required if CertResource is set (listener on port \(port))")
+            "TLS.SDS.ClusterName is required if CertResource is set (listener on port \(port))"
+        )
+
         let own = service.record("TLS")?.record("SDS")
         guard Self.hasCertificate(own) else { return }
+
         let place = "(service \(GoQuote.quote(service.text("Name"))) on listener on port \(port))"
         try ConfigRule.require(
             service.has("Hosts"),
-            "A service specifying TLS.SDS.CertResource must have at least one item in Hosts \(place)")
+            "A service specifying TLS.SDS.CertResource must have at least one item in Hosts \(place)"
+        )
+
         try ConfigRule.require(
             Self.hasCluster(own) || cluster || gatewayCluster,
-            "TLS.SDS.ClusterName is required if CertResource is set \(place)")
+            "TLS.SDS.ClusterName is required if CertResource is set \(place)"
+        )
     }
 }
 
@@ -165,49 +228,75 @@ enum TLSRule {
     static func validate(minimum: String, maximum: String, suites: [String]) throws(FormatError) {
         try validate(version: minimum)
         try validate(version: maximum)
-        if let low = versions.firstIndex(of: minimum), let high = versions.firstIndex(of: maximum), high < low {
+
+        if let low = versions.firstIndex(of: minimum),
+            let high = versions.firstIndex(of: maximum),
+            high < low
+        {
             throw FormatError(
-                "configuring max version \(maximum) less than the configured min version \(minimum) is invalid")
+                "configuring max version \(maximum) less than the configured min version \(minimum) is invalid"
+            )
         }
+
         guard !suites.isEmpty else { return }
+
         try ConfigRule.require(
             minimum != "TLSv1_3",
             "configuring CipherSuites is only applicable to connections negotiated with TLS 1.2 or earlier, "
-                + "TLSMinVersion is set to \(minimum)")
+                + "TLSMinVersion is set to \(minimum)"
+        )
+
         let unknown = suites.filter { !envoySuites.contains($0) }
         try ConfigRule.require(
-            unknown.isEmpty, "no matching Envoy TLS cipher suite found for \(unknown.joined(separator: ","))")
+            unknown.isEmpty,
+            "no matching Envoy TLS cipher suite found for \(unknown.joined(separator: ","))"
+        )
     }
 
     private static func validate(version: String) throws(FormatError) {
         try ConfigRule.require(
             version.isEmpty || version == "TLS_AUTO" || versions.contains(version),
             "no matching TLS version found for \(version), please specify one of "
-                + "[TLS_AUTO, \(versions.joined(separator: ", "))]")
+                + "[TLS_AUTO, \(versions.joined(separator: ", "))]"
+        )
     }
 
     private static let envoySuites: Set<String> = [
-        "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256", "TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256",
-        "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256", "TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256",
-        "TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA", "TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA", "TLS_RSA_WITH_AES_128_GCM_SHA256",
-        "TLS_RSA_WITH_AES_128_CBC_SHA", "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384",
-        "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384", "TLS_ECDHE_ECDSA_WITH_AES_256_CBC_SHA",
-        "TLS_ECDHE_RSA_WITH_AES_256_CBC_SHA", "TLS_RSA_WITH_AES_256_GCM_SHA384", "TLS_RSA_WITH_AES_256_CBC_SHA",
+        "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256",
+        "TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256",
+        "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
+        "TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256",
+        "TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA",
+        "TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA",
+        "TLS_RSA_WITH_AES_128_GCM_SHA256",
+        "TLS_RSA_WITH_AES_128_CBC_SHA",
+        "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384",
+        "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384",
+        "TLS_ECDHE_ECDSA_WITH_AES_256_CBC_SHA",
+        "TLS_ECDHE_RSA_WITH_AES_256_CBC_SHA",
+        "TLS_RSA_WITH_AES_256_GCM_SHA384",
+        "TLS_RSA_WITH_AES_256_CBC_SHA",
     ]
 
     /// Throws if the TLS settings name a certificate from SDS, but neither they nor the gateway's name its cluster.
-    static func requireCluster(_ tls: ConfigRecord?, or gateway: ConfigRecord? = nil, place: String) throws(FormatError)
-    {
+    static func requireCluster(
+        _ tls: ConfigRecord?,
+        or gateway: ConfigRecord? = nil,
+        place: String
+    ) throws(FormatError) {
         guard let sds = tls?.record("SDS"), sds.has("CertResource") else { return }
         try ConfigRule.require(
             sds.has("ClusterName") || gateway?.record("SDS")?.has("ClusterName") == true,
-            "TLS.SDS.ClusterName is required if CertResource is set (\(place))")
+            "TLS.SDS.ClusterName is required if CertResource is set (\(place))"
+        )
     }
 
     /// Validates a struct whose fields have names like `TLSMinVersion`.
     static func validate(_ record: ConfigRecord) throws(FormatError) {
         try validate(
-            minimum: record.text("TLSMinVersion"), maximum: record.text("TLSMaxVersion"),
-            suites: record.texts("CipherSuites"))
+            minimum: record.text("TLSMinVersion"),
+            maximum: record.text("TLSMaxVersion"),
+            suites: record.texts("CipherSuites")
+        )
     }
 }

@@ -7,16 +7,26 @@ extension ConfigEntry {
         try validateMeta()
         for (field, name) in [("Incoming", "incoming"), ("Outgoing", "outgoing")] {
             guard let direction = body.record("TLS")?.record(field) else { continue }
-            do { try TLSRule.validate(direction) } catch {
+            do {
+                try TLSRule.validate(direction)
+            } catch {
                 throw FormatError("error in \(name) TLS configuration: \(error.message)")
             }
         }
+
         let rules = body.record("HTTP")?.record("Incoming")?.record("RequestNormalization")
         for (field, choices) in Self.normalizationChoices {
-            guard let choice = rules?.text(field), !choice.isEmpty, !choices.contains(choice) else { continue }
+            guard let choice = rules?.text(field),
+                !choice.isEmpty,
+                !choices.contains(choice)
+            else {
+                continue
+            }
+
             throw FormatError(
                 "error in HTTP incoming request normalization configuration: no matching \(field) value found for "
-                    + "\(choice), please specify one of [\(choices.joined(separator: ", "))]")
+                    + "\(choice), please specify one of [\(choices.joined(separator: ", "))]"
+            )
         }
     }
 
@@ -24,10 +34,14 @@ extension ConfigEntry {
         (
             "PathWithEscapedSlashesAction",
             [
-                "IMPLEMENTATION_SPECIFIC_DEFAULT", "KEEP_UNCHANGED", "REJECT_REQUEST", "UNESCAPE_AND_REDIRECT",
+                "IMPLEMENTATION_SPECIFIC_DEFAULT",
+                "KEEP_UNCHANGED",
+                "REJECT_REQUEST",
+                "UNESCAPE_AND_REDIRECT",
                 "UNESCAPE_AND_FORWARD",
             ]
-        ), ("HeadersWithUnderscoresAction", ["ALLOW", "REJECT_REQUEST", "DROP_HEADER"]),
+        ),
+        ("HeadersWithUnderscoresAction", ["ALLOW", "REJECT_REQUEST", "DROP_HEADER"]),
     ]
 
     func validateExportedServices() throws(FormatError) {
@@ -37,9 +51,11 @@ extension ConfigEntry {
         for (index, service) in services.enumerated() {
             for (number, consumer) in service.records("Consumers").enumerated() where consumer.has("SamenessGroup") {
                 throw FormatError(
-                    "Services[\(index)].Consumers[\(number)]: sameness-groups are an enterprise-only feature")
+                    "Services[\(index)].Consumers[\(number)]: sameness-groups are an enterprise-only feature"
+                )
             }
         }
+
         for (index, service) in services.enumerated() {
             try Self.validate(exported: service, place: "Services[\(index)]")
         }
@@ -48,15 +64,23 @@ extension ConfigEntry {
     private static func validate(exported service: ConfigRecord, place: String) throws(FormatError) {
         try ConfigRule.require(service.has("Name"), "\(place): service name cannot be empty")
         try ConfigRule.require(service.has("Consumers"), "\(place): must have at least one consumer")
+
         for (index, consumer) in service.records("Consumers").enumerated() {
             let place = "\(place).Consumers[\(index)]"
             try ConfigRule.require(
                 !consumer.has("Peer") || !consumer.has("Partition"),
-                "\(place): must define at most one of Peer, Partition, or SamenessGroup")
+                "\(place): must define at most one of Peer, Partition, or SamenessGroup"
+            )
+
             try ConfigRule.require(
-                consumer.text("Partition") != "*", "\(place): exporting to all partitions (wildcard) is not supported")
+                consumer.text("Partition") != "*",
+                "\(place): exporting to all partitions (wildcard) is not supported"
+            )
+
             try ConfigRule.require(
-                consumer.text("Peer") != "*", "\(place): exporting to all peers (wildcard) is not supported")
+                consumer.text("Peer") != "*",
+                "\(place): exporting to all peers (wildcard) is not supported"
+            )
         }
     }
 
@@ -64,20 +88,34 @@ extension ConfigEntry {
 
     func validateIntentions(_ release: ConsulRelease) throws(FormatError) {
         try requireName()
-        if let refusal = Self.wildcardRefusal(name: name, peer: "") { throw FormatError(refusal) }
+        if let refusal = Self.wildcardRefusal(name: name, peer: "") {
+            throw FormatError(refusal)
+        }
+
         try Self.validate(requirement: body.record("JWT"))
         try validateMeta()
         let sources = body.records("Sources")
         try ConfigRule.require(!sources.isEmpty, "At least one source is required")
         var seen: Set<[[UInt8]]> = []
+
         for (index, source) in sources.enumerated() {
             let place = "Sources[\(index)]"
             try validate(source: source, place: place)
+
             for (number, permission) in source.records("Permissions").enumerated() {
-                try Self.validate(permission: permission, place: "\(place).Permissions[\(number)]", release)
+                try Self.validate(
+                    permission: permission,
+                    place: "\(place).Permissions[\(number)]",
+                    release
+                )
             }
-            let (name, peer) = (source.text("Name"), source.text("Peer"))
-            if seen.insert([name, peer].map { Array($0.utf8) }).inserted { continue }
+
+            let name = source.text("Name")
+            let peer = source.text("Peer")
+            if seen.insert([name, peer].map { Array($0.utf8) }).inserted {
+                continue
+            }
+
             let of = peer.isEmpty ? "" : "peer(\(GoQuote.quote(peer))) "
             throw FormatError("\(place) defines \(of)\(GoQuote.quote(name)) more than once")
         }
@@ -94,39 +132,73 @@ extension ConfigEntry {
     private func validate(source: ConfigRecord, place: String) throws(FormatError) {
         try ConfigRule.require(source.has("Name"), "\(place).Name is required")
         try ConfigRule.require(
-            !source.has("SamenessGroup"), "\(place).SamenessGroup: Sameness groups are a Consul Enterprise feature. ")
+            !source.has("SamenessGroup"),
+            "\(place).SamenessGroup: Sameness groups are a Consul Enterprise feature. "
+        )
+
         if let refusal = Self.wildcardRefusal(name: source.text("Name"), peer: source.text("Peer")) {
             throw FormatError("\(place).\(refusal)")
         }
+
         try ConfigRule.require(
             source.text("Description").utf8.count <= Metadata.maxValueLength,
-            "\(place).Description exceeds maximum length \(Metadata.maxValueLength)")
+            "\(place).Description exceeds maximum length \(Metadata.maxValueLength)"
+        )
+
         try ConfigRule.require(!source.has("LegacyMeta"), "\(place).LegacyMeta must be omitted")
         let action = source.text("Action")
         let hasPermissions = source.has("Permissions")
         try ConfigRule.require(
-            hasPermissions || Self.isAction(action), "\(place).Action must be set to 'allow' or 'deny'")
+            hasPermissions || Self.isAction(action),
+            "\(place).Action must be set to 'allow' or 'deny'"
+        )
+
         try ConfigRule.require(
-            !hasPermissions || action.isEmpty, "\(place).Action must be omitted if Permissions are specified")
+            !hasPermissions || action.isEmpty,
+            "\(place).Action must be omitted if Permissions are specified"
+        )
+
         try ConfigRule.require(
             !hasPermissions || name != "*",
-            "\(place).Permissions cannot be specified on intentions with wildcarded destinations")
+            "\(place).Permissions cannot be specified on intentions with wildcarded destinations"
+        )
+
         try ConfigRule.require(source.text("Type") == "consul", "\(place).Type must be set to 'consul'")
     }
 
-    private static func isAction(_ text: String) -> Bool { ["allow", "deny"].contains(text) }
+    private static func isAction(_ text: String) -> Bool {
+        ["allow", "deny"].contains(text)
+    }
 
-    private static func validate(permission: ConfigRecord, place: String, _ release: ConsulRelease) throws(FormatError)
-    {
-        try ConfigRule.require(isAction(permission.text("Action")), "\(place).Action must be set to 'allow' or 'deny'")
-        guard let match = permission.record("HTTP") else { throw FormatError("\(place).HTTP is required") }
+    private static func validate(
+        permission: ConfigRecord,
+        place: String,
+        _ release: ConsulRelease
+    ) throws(FormatError) {
+        try ConfigRule.require(
+            isAction(permission.text("Action")),
+            "\(place).Action must be set to 'allow' or 'deny'"
+        )
+
+        guard let match = permission.record("HTTP") else {
+            throw FormatError("\(place).HTTP is required")
+        }
+
         let place = "\(place).HTTP"
         let paths = try validatePath(match, prefix: place + ".", subject: place)
         let contains = release.has(.requestNormalization) ? "Contains, " : ""
         try ConfigRule.validateConditions(
-            match.records("Header"), "\(place).Header", choices: "Present, Exact, Prefix, Suffix, \(contains)or Regex")
+            match.records("Header"),
+            "\(place).Header",
+            choices: "Present, Exact, Prefix, Suffix, \(contains)or Regex"
+        )
+
         try validateMethods(match.texts("Methods"), "\(place).Methods")
-        try ConfigRule.require(paths > 0 || match.has("Header") || match.has("Methods"), "\(place) should not be empty")
+        try ConfigRule.require(
+            paths > 0 || match.has("Header") || match.has("Methods"),
+            "\(place) should not be empty"
+        )
+
         try validate(requirement: permission.record("JWT"))
     }
 
@@ -139,7 +211,12 @@ extension ConfigEntry {
     var referencedProviders: [String] {
         let permissions = body.records("Sources").flatMap { $0.records("Permissions") }
         let requirements = [body.record("JWT")] + permissions.map { $0.record("JWT") }
-        let names = requirements.compactMap { $0 }.flatMap { $0.records("Providers") }.map { $0.text("Name") }
+        let names =
+            requirements
+            .compactMap { $0 }
+            .flatMap { $0.records("Providers") }
+            .map { $0.text("Name") }
+
         return names.sortedWithoutDuplicates
     }
 
@@ -150,66 +227,99 @@ extension ConfigEntry {
     func validateJWTProvider() throws(FormatError) {
         try requireName()
         try validateMeta()
-        guard let keys = body.record("JSONWebKeySet") else { throw FormatError("JSONWebKeySet is required") }
+        guard let keys = body.record("JSONWebKeySet") else {
+            throw FormatError("JSONWebKeySet is required")
+        }
+
         try Self.validate(keys: keys)
         try ConfigRule.refuse(body.records("Locations").compactMap(Self.refusal(ofLocation:)))
+
         if let forwarding = body.record("Forwarding") {
-            try ConfigRule.require(forwarding.has("HeaderName"), "Header name required for forwarding config")
+            try ConfigRule.require(
+                forwarding.has("HeaderName"),
+                "Header name required for forwarding config"
+            )
         }
     }
 
     private static func validate(keys: ConfigRecord) throws(FormatError) {
         switch (keys.record("Local"), keys.record("Remote")) {
-        case (nil, let remote?): try validate(remote: remote)
+        case (nil, let remote?):
+            try validate(remote: remote)
         case (let local?, nil):
             try ConfigRule.require(
                 local.has("Filename") != local.has("JWKS"),
-                "must specify exactly one of String or filename for local keyset")
+                "must specify exactly one of String or filename for local keyset"
+            )
             try ConfigRule.require(
-                (try? Base64.standard.decode(local.text("JWKS"))) != nil, "JWKS must be valid base64 encoded string")
-        default: throw FormatError("must specify exactly one of Local or Remote JSON Web key set")
+                (try? Base64.standard.decode(local.text("JWKS"))) != nil,
+                "JWKS must be valid base64 encoded string"
+            )
+        default:
+            throw FormatError("must specify exactly one of Local or Remote JSON Web key set")
         }
     }
 
     private static func refusal(ofLocation location: ConfigRecord) -> String? {
-        let places = [("Header", "header"), ("Cookie", "cookie"), ("QueryParam", "query param")].compactMap { place in
-            location.record(place.0).map { (name: place.1, record: $0) }
+        let places = [
+            ("Header", "header"),
+            ("Cookie", "cookie"),
+            ("QueryParam", "query param"),
+        ].compactMap { place in location.record(place.0).map { (name: place.1, record: $0) } }
+
+        guard places.count == 1 else {
+            return "must set exactly one of: JWT location header, query param or cookie"
         }
-        guard places.count == 1 else { return "must set exactly one of: JWT location header, query param or cookie" }
+
         return places[0].record.has("Name") ? nil : "JWT location \(places[0].name) name must be specified"
     }
 
     private static func validate(remote: ConfigRecord) throws(FormatError) {
         let address = remote.text("URI")
         try ConfigRule.require(!address.isEmpty, "Remote JWKS URI is required")
+
         if let refusal = ClientURL.refusal(ofRequestURI: address) {
             let quoted = GoQuote.quote(address)
             throw FormatError("Remote JWKS URI is invalid: parse \(quoted): \(refusal), uri: \(address)")
         }
+
         if let backOff = remote.record("RetryPolicy")?.record("RetryPolicyBackOff") {
             let most = backOff.int("MaxInterval")
             try ConfigRule.require(
                 most == 0 || backOff.int("BaseInterval") <= most,
-                "retry policy backoff's MaxInterval should be greater or equal to BaseInterval")
+                "retry policy backoff's MaxInterval should be greater or equal to BaseInterval"
+            )
         }
-        if let cluster = remote.record("JWKSCluster") { try validate(cluster: cluster) }
+
+        if let cluster = remote.record("JWKSCluster") {
+            try validate(cluster: cluster)
+        }
     }
 
     private static func validate(cluster: ConfigRecord) throws(FormatError) {
         let type = cluster.text("DiscoveryType")
         try ConfigRule.require(
             ["", "STATIC", "STRICT_DNS", "LOGICAL_DNS", "EDS", "ORIGINAL_DST"].contains(type),
-            "unsupported jwks cluster discovery type: \(GoQuote.quote(type))")
+            "unsupported jwks cluster discovery type: \(GoQuote.quote(type))"
+        )
+
         guard let certificates = cluster.record("TLSCertificates") else { return }
+
         let trusted = certificates.record("TrustedCA")
         try ConfigRule.require(
             (certificates.record("CaCertificateProviderInstance") != nil) != (trusted != nil),
-            "must specify exactly one of: CaCertificateProviderInstance or TrustedCA for JKWS' TLSCertificates")
+            "must specify exactly one of: CaCertificateProviderInstance or TrustedCA for JKWS' TLSCertificates"
+        )
+
         guard let trusted else { return }
-        let ways = ["Filename", "EnvironmentVariable", "InlineString", "InlineBytes"].count { trusted.has($0) }
+
+        let ways = [
+            "Filename", "EnvironmentVariable", "InlineString", "InlineBytes",
+        ].count { trusted.has($0) }
         try ConfigRule.require(
             ways == 1,
             "must specify exactly one of: Filename, EnvironmentVariable, InlineString or InlineBytes for JWKS' "
-                + "TrustedCA")
+                + "TrustedCA"
+        )
     }
 }

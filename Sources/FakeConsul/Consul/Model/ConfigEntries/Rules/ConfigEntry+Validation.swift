@@ -25,20 +25,30 @@ extension ConfigEntry {
         }
     }
 
-    func requireName() throws(FormatError) { if name.isEmpty { throw FormatError("Name is required") } }
+    func requireName() throws(FormatError) {
+        if name.isEmpty {
+            throw FormatError("Name is required")
+        }
+    }
 
-    func validateMeta() throws(FormatError) { try ConfigRule.refuse(Metadata.refusals(ofEntry: meta)) }
+    func validateMeta() throws(FormatError) {
+        try ConfigRule.refuse(Metadata.refusals(ofEntry: meta))
+    }
 }
 
 /// The rules that several kinds share.
 enum ConfigRule {
     static func require(_ condition: Bool, _ refusal: @autoclosure () -> String) throws(FormatError) {
-        if !condition { throw FormatError(refusal()) }
+        if !condition {
+            throw FormatError(refusal())
+        }
     }
 
     /// Throws the errors together, if there are any.
     static func refuse(_ refusals: [String]) throws(FormatError) {
-        if !refusals.isEmpty { throw FormatError(GoMultiError.text(refusals)) }
+        if !refusals.isEmpty {
+            throw FormatError(GoMultiError.text(refusals))
+        }
     }
 
     static func isHTTPMethod(_ method: String) -> Bool {
@@ -46,21 +56,30 @@ enum ConfigRule {
     }
 
     /// Returns true for protocols that have requests to route.
-    static func isHTTPLike(_ name: String) -> Bool { ["http", "http2", "grpc"].contains(name) }
+    static func isHTTPLike(_ name: String) -> Bool {
+        ["http", "http2", "grpc"].contains(name)
+    }
 
-    static func isPath(_ text: String) -> Bool { text.utf8.first == UInt8(ascii: "/") }
+    static func isPath(_ text: String) -> Bool {
+        text.utf8.first == UInt8(ascii: "/")
+    }
 
     /// Throws if a header or query parameter has no name, or not exactly one condition.
     static func validateConditions(
-        _ matches: [ConfigRecord], _ place: String, choices: String = "Present, Exact, Prefix, Suffix, or Regex"
+        _ matches: [ConfigRecord],
+        _ place: String,
+        choices: String = "Present, Exact, Prefix, Suffix, or Regex"
     ) throws(FormatError) {
         for (index, match) in matches.enumerated() {
             try require(match.has("Name"), "\(place)[\(index)] missing required Name field")
-            let conditions = ["Present", "Exact", "Regex", "Prefix", "Suffix", "Contains"].count { match.has($0) }
+            let conditions = [
+                "Present", "Exact", "Regex", "Prefix", "Suffix", "Contains",
+            ].count { match.has($0) }
             try require(conditions == 1, "\(place)[\(index)] should only contain one of \(choices)")
             try require(
                 !match.flag("IgnoreCase") || !match.has("Present") && !match.has("Regex"),
-                "\(place)[\(index)] should set one of Exact, Prefix, Suffix, or Contains when using IgnoreCase")
+                "\(place)[\(index)] should set one of Exact, Prefix, Suffix, or Contains when using IgnoreCase"
+            )
         }
     }
 
@@ -69,13 +88,15 @@ enum ConfigRule {
     static func validateMutualTLS(_ mode: String) throws(FormatError) {
         try require(
             ["", "strict", permissiveTLS].contains(mode),
-            "Invalid MutualTLSMode \(GoQuote.quote(mode)). Must be one of \"\", \"strict\", or \"permissive\".")
+            "Invalid MutualTLSMode \(GoQuote.quote(mode)). Must be one of \"\", \"strict\", or \"permissive\"."
+        )
     }
 
     static func validateFailoverPolicy(_ policy: ConfigRecord?) throws(FormatError) {
         try require(
             ["", "sequential", "order-by-locality"].contains(policy?.text("Mode") ?? ""),
-            "Failover-policy mode must be one of '', 'sequential', or 'order-by-locality'")
+            "Failover-policy mode must be one of '', 'sequential', or 'order-by-locality'"
+        )
     }
 
     static func validateLocality(_ locality: ConfigRecord?) throws(FormatError) {
@@ -86,29 +107,51 @@ enum ConfigRule {
     static func isDomainName(_ name: String) -> Bool {
         var bytes = Array(name.utf8)
         guard !bytes.isEmpty else { return false }
-        if !isFullyQualified(bytes) { bytes.append(UInt8(ascii: ".")) }
-        var (length, begin, position, wasDot) = (0, 0, 0, false)
+
+        if !isFullyQualified(bytes) {
+            bytes.append(UInt8(ascii: "."))
+        }
+
+        var length = 0
+        var begin = 0
+        var position = 0
+        var wasDot = false
+
         while position < bytes.count {
             switch bytes[position] {
             case UInt8(ascii: "\\"):
-                if length + 1 > 256 { return false }
+                if length + 1 > 256 {
+                    return false
+                }
                 let digits = bytes[(position + 1)...].prefix(3)
                 let skipped = digits.count == 3 && digits.allSatisfy { (0x30...0x39).contains($0) } ? 3 : 1
                 position += skipped
                 begin += skipped
                 wasDot = false
             case UInt8(ascii: "."):
-                if (position == 0 && bytes.count > 1) || wasDot { return false }
+                if (position == 0 && bytes.count > 1) || wasDot {
+                    return false
+                }
+
                 wasDot = true
                 let label = position - begin
-                if label >= 64 { return false }
+                if label >= 64 {
+                    return false
+                }
+
                 length += 1 + label
-                if length > 256 { return false }
+                if length > 256 {
+                    return false
+                }
+
                 begin = position + 1
-            default: wasDot = false
+            default:
+                wasDot = false
             }
+
             position += 1
         }
+
         return true
     }
 
@@ -123,16 +166,23 @@ enum ConfigRule {
 extension ConfigEntry {
     /// Converts the entry to the form that Consul stores, and sets its hash (`Normalize` of each kind).
     mutating func normalize(_ release: ConsulRelease = .standard) throws(FormatError) {
-        if body.schema.position(of: "Kind") != nil { body.set("Kind", kind.rawValue) }
+        if body.schema.position(of: "Kind") != nil {
+            body.set("Kind", kind.rawValue)
+        }
+
         switch kind {
-        case .serviceDefaults: normalizeServiceDefaults()
+        case .serviceDefaults:
+            normalizeServiceDefaults()
         case .proxyDefaults:
             try requireGlobalName()
             body.set("Name", Self.globalName)
             // These releases read the protocol only after they have checked the entry against the others.
             let readsProtocolLate = release.has(.lateProtocolIn116) || release.has(.lateProtocolIn117)
-            if !readsProtocolLate { try computeProtocol() }
-        case .serviceRouter: normalizeRouter()
+            if !readsProtocolLate {
+                try computeProtocol()
+            }
+        case .serviceRouter:
+            normalizeRouter()
         case .serviceSplitter:
             body.change("Splits") { $0["Weight"] = .float(Self.normalizedWeight($0.float("Weight"))) }
         case .ingressGateway:
@@ -140,16 +190,25 @@ extension ConfigEntry {
                 let named = listener.text("Protocol")
                 listener.set("Protocol", named.isEmpty ? "tcp" : named.lowercased())
             }
-        case .serviceIntentions: normalizeIntentions()
-        case .exportedServices: body.change("Services") { $0.set("Namespace", "") }
-        case .apiGateway: normalizeAPIGateway()
-        case .httpRoute: normalizeHTTPRoute(release)
-        case .tcpRoute: nameParents()
-        case .jwtProvider: if body.int("ClockSkewSeconds") == 0 { body["ClockSkewSeconds"] = .int(30) }
+        case .serviceIntentions:
+            normalizeIntentions()
+        case .exportedServices:
+            body.change("Services") { $0.set("Namespace", "") }
+        case .apiGateway:
+            normalizeAPIGateway()
+        case .httpRoute:
+            normalizeHTTPRoute(release)
+        case .tcpRoute:
+            nameParents()
+        case .jwtProvider:
+            if body.int("ClockSkewSeconds") == 0 {
+                body["ClockSkewSeconds"] = .int(30)
+            }
         case .serviceResolver, .terminatingGateway, .mesh, .samenessGroup, .boundAPIGateway, .fileSystemCertificate,
             .inlineCertificate:
             break
         }
+
         hash = body.structureHash(release).value
     }
 
@@ -180,11 +239,14 @@ extension ConfigEntry {
 
     private static func normalizeUpstream(_ upstream: inout ConfigRecord) {
         upstream.set("Protocol", upstream.text("Protocol").lowercased())
-        if upstream.int("ConnectTimeoutMs") < 0 { upstream["ConnectTimeoutMs"] = .int(0) }
+        if upstream.int("ConnectTimeoutMs") < 0 {
+            upstream["ConnectTimeoutMs"] = .int(0)
+        }
     }
 
     private mutating func normalizeRouter() {
-        body.change("Routes") { route in route.changeRecord("Match") { $0.changeRecord("HTTP", Self.capitalizeMethods) }
+        body.change("Routes") { route in
+            route.changeRecord("Match") { $0.changeRecord("HTTP", Self.capitalizeMethods) }
         }
     }
 
@@ -194,7 +256,9 @@ extension ConfigEntry {
     }
 
     /// Rounds the weight of a split to hundredths of a percent.
-    static func normalizedWeight(_ weight: Float) -> Float { Float(scaledWeight(weight)) / 100 }
+    static func normalizedWeight(_ weight: Float) -> Float {
+        Float(scaledWeight(weight)) / 100
+    }
 
     /// Returns a weight in hundredths of a percent. A value outside the range of Go's integers becomes their minimum.
     static func scaledWeight(_ weight: Float) -> Int {
@@ -205,23 +269,30 @@ extension ConfigEntry {
     private mutating func normalizeIntentions() {
         let most = name == "*" ? 6 : 9
         body.change("Sources") { source in
-            if source.text("Type").isEmpty { source.set("Type", "consul") }
+            if source.text("Type").isEmpty {
+                source.set("Type", "consul")
+            }
+
             source["Precedence"] = .int(Int64(source.text("Name") == "*" ? most - 1 : most))
             source.set("LegacyID", "")
             source["LegacyCreateTime"] = .null
             source["LegacyUpdateTime"] = .null
             source.change("Permissions") { $0.changeRecord("HTTP", Self.capitalizeMethods) }
         }
+
         sortSources()
     }
 
     /// Sorts the sources by precedence, highest first. Equal ones keep their order.
     mutating func sortSources() {
         guard case .list = body["Sources"] else { return }
+
         let sorted = body.records("Sources").enumerated().sorted { a, b in
-            let (first, second) = (a.element.int("Precedence"), b.element.int("Precedence"))
+            let first = a.element.int("Precedence")
+            let second = b.element.int("Precedence")
             return first == second ? a.offset < b.offset : first > second
         }
+
         body["Sources"] = .list(sorted.map { .record($0.element) })
     }
 
@@ -239,7 +310,9 @@ extension ConfigEntry {
 
     private mutating func nameParents() {
         body.change("Parents") { parent in
-            if parent.text("Kind").isEmpty { parent.set("Kind", ConfigKind.apiGateway.rawValue) }
+            if parent.text("Kind").isEmpty {
+                parent.set("Kind", ConfigKind.apiGateway.rawValue)
+            }
         }
     }
 
@@ -255,7 +328,12 @@ extension ConfigEntry {
                     path.set("Value", "/")
                 }
             }
-            rule.change("Services") { service in if service.int("Weight") < least { service["Weight"] = .int(1) } }
+
+            rule.change("Services") { service in
+                if service.int("Weight") < least {
+                    service["Weight"] = .int(1)
+                }
+            }
         }
     }
 }

@@ -11,23 +11,35 @@ enum EnvoyAuthorizationRule {
         if !EnvoyExtensionRule.isConnectProxy(proxy) {
             refusals.append(#"unsupported ProxyType \#(GoQuote.quote(proxy)), only "connect-proxy" is supported"#)
         }
+
         try ConfigRule.refuse(refusals + (record.record("Config").map(self.refusals(of:)) ?? []))
     }
 
     private static func refusals(of config: ConfigRecord) -> [String] {
         var refusals: [String] = []
-        let (grpc, http) = (config.record("GrpcService"), config.record("HttpService"))
-        if (grpc == nil) == (http == nil) { refusals.append("exactly one of GrpcService or HttpService must be set") }
+        let grpc = config.record("GrpcService")
+        let http = config.record("HttpService")
+        if (grpc == nil) == (http == nil) {
+            refusals.append("exactly one of GrpcService or HttpService must be set")
+        }
+
         let name = http == nil ? "GrpcService" : "HttpService"
         if let service = http ?? grpc {
             let found = self.refusals(of: service, name)
-            if !found.isEmpty { refusals.append("failed to validate Config.\(name): \(GoMultiError.text(found))") }
+            if !found.isEmpty {
+                refusals.append("failed to validate Config.\(name): \(GoMultiError.text(found))")
+            }
         }
-        if let status = config.optionalInt("StatusOnError"), !statuses.contains(where: { $0.contains(status) }) {
+
+        if let status = config.optionalInt("StatusOnError"),
+            !statuses.contains(where: { $0.contains(status) })
+        {
             refusals.append(
                 "failed to validate Config.StatusOnError:status code \(status) is not supported by Envoy, "
-                    + "please refer to the Envoy documentation for supported status codes")
+                    + "please refer to the Envoy documentation for supported status codes"
+            )
         }
+
         return refusals
     }
 
@@ -44,8 +56,11 @@ enum EnvoyAuthorizationRule {
         (
             "AuthorizationResponse",
             [
-                "AllowedUpstreamHeaders", "AllowedUpstreamHeadersToAppend", "AllowedClientHeaders",
-                "AllowedClientHeadersOnSuccess", "DynamicMetadataFromHeaders",
+                "AllowedUpstreamHeaders",
+                "AllowedUpstreamHeadersToAppend",
+                "AllowedClientHeaders",
+                "AllowedClientHeadersOnSuccess",
+                "DynamicMetadataFromHeaders",
             ]
         ),
     ]
@@ -55,10 +70,13 @@ enum EnvoyAuthorizationRule {
         for (part, lists) in matcherLists {
             for list in lists {
                 let found = self.refusals(ofMatchers: service.record(part)?.records(list) ?? [])
-                if found.isEmpty { continue }
+                if found.isEmpty {
+                    continue
+                }
                 refusals.append("validation failed for \(part).\(list): \(GoMultiError.text(found))")
             }
         }
+
         return refusals
     }
 
@@ -66,7 +84,9 @@ enum EnvoyAuthorizationRule {
     private static func refusals(ofMatchers matchers: [ConfigRecord]) -> [String] {
         matchers.enumerated().compactMap { index, matcher in
             let patterns = ["Contains", "Exact", "Prefix", "SafeRegex", "Suffix"].count { matcher.has($0) }
-            if patterns == 1 { return nil }
+            if patterns == 1 {
+                return nil
+            }
             return "validation failed for matcher at index \(index): "
                 + "exactly one of Contains, Exact, Prefix, SafeRegex or Suffix must be set"
         }
@@ -76,26 +96,34 @@ enum EnvoyAuthorizationRule {
 
     private static func refusals(ofTarget target: ConfigRecord) -> [String] {
         var refusals: [String] = []
-        let (uri, timeout) = (target.text("URI"), target.text("Timeout"))
+        let uri = target.text("URI")
+        let timeout = target.text("Timeout")
         if uri.isEmpty == !(target.record("Service")?.has("Name") ?? false) {
             refusals.append("exactly one of Target.Service or Target.URI must be set")
         }
+
         if !uri.isEmpty {
             let quoted = GoQuote.quote(uri)
             if let host = host(of: uri) {
                 if !localHosts.contains(host) {
                     refusals.append(
-                        "invalid host for Target.URI \(quoted): " + #"expected "localhost", "127.0.0.1", or "::1""#)
+                        "invalid host for Target.URI \(quoted): " + #"expected "localhost", "127.0.0.1", or "::1""#
+                    )
                 }
             } else {
                 refusals.append("invalid format for Target.URI \(quoted): expected host:port")
             }
         }
+
         guard !timeout.isEmpty else { return refusals }
-        do throws(FormatError) { _ = try GoDuration.parse(timeout) } catch {
+
+        do throws(FormatError) {
+            _ = try GoDuration.parse(timeout)
+        } catch {
             let quoted = GoQuote.quote(timeout)
             refusals.append("failed to parse Target.Timeout \(quoted) as a duration: \(error.message)")
         }
+
         return refusals
     }
 
@@ -106,9 +134,13 @@ enum EnvoyAuthorizationRule {
         if let start = address.indices.first(where: { address[$0...].starts(with: separator) }) {
             address = address[(start + separator.count)...]
         }
+
         guard let colon = address.lastIndex(of: UInt8(ascii: ":")),
             Int(String(decoding: address[(colon + 1)...], as: UTF8.self)) != nil
-        else { return nil }
+        else {
+            return nil
+        }
+
         return colon == address.startIndex ? "localhost" : String(decoding: address[..<colon], as: UTF8.self)
     }
 }

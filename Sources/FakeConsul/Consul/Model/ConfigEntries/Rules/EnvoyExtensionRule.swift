@@ -6,16 +6,22 @@ enum EnvoyExtensionRule {
         extensions.enumerated().compactMap { index, record in
             let place = "invalid EnvoyExtensions[\(index)]"
             let name = record.text("Name")
-            if name.isEmpty { return "\(place): Name is required" }
+            if name.isEmpty {
+                return "\(place): Name is required"
+            }
+
             for field in ["EnvoyVersion", "ConsulVersion"] {
                 if let part = malformedPart(of: record.text(field)) {
                     return "\(place).\(field): Malformed constraint: \(part)"
                 }
             }
+
             do throws(FormatError) {
                 try check(name, arguments: record.opaque("Arguments") ?? .null)
                 return nil
-            } catch { return "\(place)[\(name)]: \(error.message)" }
+            } catch {
+                return "\(place)[\(name)]: \(error.message)"
+            }
         }
     }
 
@@ -32,11 +38,20 @@ enum EnvoyExtensionRule {
 
     private static func checkLua(_ arguments: JSONValue) throws(FormatError) {
         let record = try read(arguments, as: "Lua")
-        let (proxy, listener) = (record.text("ProxyType"), record.text("Listener"))
+        let proxy = record.text("ProxyType")
+        let listener = record.text("Listener")
         var refusals: [String] = []
-        if !record.has("Script") { refusals.append("missing Script value") }
-        if !isConnectProxy(proxy) { refusals.append("unexpected ProxyType \(GoQuote.quote(proxy))") }
-        if !isDirection(listener) { refusals.append("unexpected Listener \(GoQuote.quote(listener))") }
+
+        if !record.has("Script") {
+            refusals.append("missing Script value")
+        }
+        if !isConnectProxy(proxy) {
+            refusals.append("unexpected ProxyType \(GoQuote.quote(proxy))")
+        }
+        if !isDirection(listener) {
+            refusals.append("unexpected Listener \(GoQuote.quote(listener))")
+        }
+
         try ConfigRule.refuse(refusals)
     }
 
@@ -48,22 +63,34 @@ enum EnvoyExtensionRule {
     ///
     /// - Parameter prefix: the text before an error message.
     static func read<Value>(
-        _ arguments: JSONValue, isWeak: Bool = false, prefix: String = "error decoding extension arguments: ",
+        _ arguments: JSONValue,
+        isWeak: Bool = false,
+        prefix: String = "error decoding extension arguments: ",
         _ fields: (inout LooseObjectReader) -> Value
     ) throws(FormatError) -> Value {
         do throws(FormatError) {
             return try LooseObjectReader.read(arguments, options: .init(isWeak: isWeak), fields).value
-        } catch { throw FormatError(prefix + error.message) }
+        } catch {
+            throw FormatError(prefix + error.message)
+        }
     }
 
-    static func read(_ arguments: JSONValue, as name: String, prefix: String = "error decoding extension arguments: ")
-        throws(FormatError) -> ConfigRecord
-    { try read(arguments, prefix: prefix, LooseObjectReader.fields(of: ConfigSchema[name])) }
+    static func read(
+        _ arguments: JSONValue,
+        as name: String,
+        prefix: String = "error decoding extension arguments: "
+    ) throws(FormatError) -> ConfigRecord {
+        try read(arguments, prefix: prefix, LooseObjectReader.fields(of: ConfigSchema[name]))
+    }
 
     /// Returns true for the only supported kind of proxy, which is also the default.
-    static func isConnectProxy(_ text: String) -> Bool { text.isEmpty || text == "connect-proxy" }
+    static func isConnectProxy(_ text: String) -> Bool {
+        text.isEmpty || text == "connect-proxy"
+    }
 
-    static func isDirection(_ text: String) -> Bool { text == "inbound" || text == "outbound" }
+    static func isDirection(_ text: String) -> Bool {
+        text == "inbound" || text == "outbound"
+    }
 
     /// Returns the first malformed part of a list of version constraints, or nil (`hashicorp/go-version`).
     private static func malformedPart(of constraints: String) -> String? {
@@ -76,7 +103,8 @@ enum EnvoyExtensionRule {
     private static let constraint = try? RegularExpression(
         #"^\s*(=|!=|>|<|>=|<=|~>|)\s*v?[0-9]+(\.[0-9]+)*"#
             + #"((-[0-9A-Za-z\-~]+|[A-Za-z\-~][0-9A-Za-z\-~]*)(\.[0-9A-Za-z\-~]+)*)?"#
-            + #"(\+[0-9A-Za-z\-~]+(\.[0-9A-Za-z\-~]+)*)?\s*$"#)
+            + #"(\+[0-9A-Za-z\-~]+(\.[0-9A-Za-z\-~]+)*)?\s*$"#
+    )
 }
 
 /// The arguments of `builtin/property-override` (`consul agent/envoyextensions/builtin/property-override`).
@@ -100,25 +128,39 @@ enum EnvoyPropertyRule {
             let patches = object.structs("Patches") { readPatch(&$0) }
             return (patches ?? [], object.string("ProxyType", type: "api.ServiceKind"))
         }
-        if patches.isEmpty { throw FormatError("at least one patch is required") }
+
+        if patches.isEmpty {
+            throw FormatError("at least one patch is required")
+        }
+
         var refusals = patches.enumerated().compactMap { index, patch in
             refusal(of: patch).map { "invalid Patches[\(index)]: \($0)" }
         }
         if let refusal = missing(proxy.isEmpty ? "connect-proxy" : proxy, "ProxyType", from: ["connect-proxy"]) {
             refusals.append(refusal)
         }
+
         try ConfigRule.refuse(refusals)
     }
 
     private static func readPatch(_ object: inout LooseObjectReader) -> Patch {
-        var patch = Patch(operation: object.string("Op"), path: object.string("Path"), value: object.interface("Value"))
+        var patch = Patch(
+            operation: object.string("Op"),
+            path: object.string("Path"),
+            value: object.interface("Value")
+        )
+
         _ = object.struct("ResourceFilter") { filter in
             patch.resource = filter.string("ResourceType")
             patch.direction = filter.string("TrafficDirection")
             let services = filter.structs(
-                "Services", fields: LooseObjectReader.fields(of: ConfigSchema["ServiceReference"]))
+                "Services",
+                fields: LooseObjectReader.fields(of: ConfigSchema["ServiceReference"])
+            )
+
             patch.services = (services ?? []).map { $0.text("Name") }
         }
+
         return patch
     }
 
@@ -126,27 +168,39 @@ enum EnvoyPropertyRule {
         if patch.resource.isEmpty && patch.direction.isEmpty && patch.services.isEmpty {
             return "field ResourceFilter is required"
         }
+
         if let refusal = missing(patch.resource, "ResourceType", from: resources)
             ?? missing(patch.direction, "TrafficDirection", from: ["inbound", "outbound"])
         {
             return refusal
         }
+
         if !patch.services.isEmpty && patch.direction != "outbound" {
             return "patch contains non-empty ResourceFilter.Services but ResourceFilter.TrafficDirection is not "
                 + #""outbound""#
         }
-        if patch.services.contains("") { return "service name is required" }
-        if let refusal = missing(patch.operation, "Op", from: ["add", "remove"]) { return refusal }
+
+        if patch.services.contains("") {
+            return "service name is required"
+        }
+        if let refusal = missing(patch.operation, "Op", from: ["add", "remove"]) {
+            return refusal
+        }
         if patch.value != nil && patch.operation != "add" {
             return "field Value is not supported for \(patch.operation) operation"
         }
+
         return refusal(ofPath: patch.path) ?? missingValue(of: patch)
     }
 
     private static func refusal(ofPath path: String) -> String? {
-        if path.isEmpty || path == "/" { return "non-empty, non-root Path is required" }
-        let names = path.utf8.drop { $0 == UInt8(ascii: "/") }.split(
-            separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
+        if path.isEmpty || path == "/" {
+            return "non-empty, non-root Path is required"
+        }
+
+        let names = path.utf8
+            .drop { $0 == UInt8(ascii: "/") }
+            .split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
         return names.contains(where: \.isEmpty) ? "empty field name in path" : nil
     }
 
@@ -157,8 +211,13 @@ enum EnvoyPropertyRule {
     }
 
     private static func missing(_ text: String, _ field: String, from known: [String]) -> String? {
-        if known.contains(text) { return nil }
-        if text.isEmpty { return "field \(field) is required" }
+        if known.contains(text) {
+            return nil
+        }
+        if text.isEmpty {
+            return "field \(field) is required"
+        }
+
         let supported = known.joined(separator: ", ")
         return "invalid \(field) '\(GoQuote.quote(text))'; supported values: \(supported)"
     }
@@ -170,11 +229,12 @@ enum EnvoyWasmRule {
 
     static func check(_ arguments: JSONValue) throws(FormatError) {
         let record = try EnvoyExtensionRule.read(arguments, as: "Wasm")
-        let (network, proxy, listener) = (
-            record.text("Protocol"), record.text("ProxyType"), record.text("ListenerType")
-        )
+        let network = record.text("Protocol")
+        let proxy = record.text("ProxyType")
+        let listener = record.text("ListenerType")
         let machine = record.record("PluginConfig")?.record("VmConfig")
         var refusals: [String] = []
+
         if !["tcp", "http"].contains(network) {
             refusals.append(#"unsupported Protocol \#(GoQuote.quote(network)), expected "tcp" or "http""#)
         }
@@ -184,59 +244,91 @@ enum EnvoyWasmRule {
         if !EnvoyExtensionRule.isDirection(listener) {
             refusals.append(#"unsupported ListenerType \#(GoQuote.quote(listener)), expected "inbound" or "outbound""#)
         }
+
         let runtime = machine?.text("Runtime") ?? ""
-        if !runtimes.contains(runtime) { refusals.append("unsupported runtime \(GoQuote.quote(runtime))") }
+        if !runtimes.contains(runtime) {
+            refusals.append("unsupported runtime \(GoQuote.quote(runtime))")
+        }
+
         let code = machine?.record("Code")
         let remote = code?.record("Remote")
         let target = remote?.record("HttpURI")
         let service = target?.record("Service")?.text("Name") ?? ""
         let isLocal = code?.record("Local")?.has("Filename") ?? false
+
         if isLocal == !(service.isEmpty && !(target?.has("URI") ?? false)) {
             refusals.append("VmConfig.Code must provide exactly one of Local or Remote data source")
         }
-        if !isLocal { refusals += self.refusals(ofRemote: remote, target, service: service) }
+        if !isLocal {
+            refusals += self.refusals(ofRemote: remote, target, service: service)
+        }
+
         try ConfigRule.refuse(refusals)
     }
 
     /// Checks code that comes from a server.
-    private static func refusals(ofRemote remote: ConfigRecord?, _ target: ConfigRecord?, service: String) -> [String] {
+    private static func refusals(
+        ofRemote remote: ConfigRecord?,
+        _ target: ConfigRecord?,
+        service: String
+    ) -> [String] {
         var refusals: [String] = []
         let uri = target?.text("URI") ?? ""
         if service.isEmpty || uri.isEmpty {
             refusals.append("both Service and URI are required for Remote data sources")
         }
-        if remote?.has("SHA256") != true { refusals.append("SHA256 checksum is required for Remote data sources") }
-        do throws(FormatError) { _ = try ClientURL(parsing: uri) } catch {
+        if remote?.has("SHA256") != true {
+            refusals.append("SHA256 checksum is required for Remote data sources")
+        }
+
+        do throws(FormatError) {
+            _ = try ClientURL(parsing: uri)
+        } catch {
             refusals.append("invalid HttpURI.URI: parse \(GoQuote.quote(uri)): \(error.message)")
         }
+
         _ = duration(target?.text("Timeout") ?? "", "HttpURI.Timeout", &refusals, " as a duration")
         let policy = remote?.record("RetryPolicy")
         if policy?.int("NumRetries") ?? 0 < 0 {
             refusals.append("RetryPolicy.NumRetries must be greater than or equal to 0")
         }
-        let pauses = ["BaseInterval", "MaxInterval"].map { policy?.record("RetryBackOff")?.text($0) ?? "" }
+
+        let pauses = ["BaseInterval", "MaxInterval"].map {
+            policy?.record("RetryBackOff")?.text($0) ?? ""
+        }
         let base = duration(pauses[0], "RetryBackOff.BaseInterval", &refusals)
         let most = duration(pauses[1], "RetryBackOff.MaxInterval", &refusals)
         let quoted = pauses.map { GoQuote.quote($0) }
+
         if !pauses[0].isEmpty && base <= .zero {
             refusals.append(
                 "RetryBackOff.BaseInterval \(quoted[0]) must be greater than zero and less than or equal to "
-                    + "RetryBackOff.MaxInterval \(quoted[1])")
+                    + "RetryBackOff.MaxInterval \(quoted[1])"
+            )
         }
+
         if !pauses[1].isEmpty && most < base {
             refusals.append(
                 "RetryBackOff.MaxInterval \(quoted[1]) must be greater than or equal to "
-                    + "RetryBackOff.BaseInterval \(quoted[0])")
+                    + "RetryBackOff.BaseInterval \(quoted[0])"
+            )
         }
+
         return refusals
     }
 
     /// Parses the duration of a field. Returns zero if the text is empty or malformed.
-    private static func duration(_ text: String, _ field: String, _ refusals: inout [String], _ words: String = "")
-        -> Duration
-    {
+    private static func duration(
+        _ text: String,
+        _ field: String,
+        _ refusals: inout [String],
+        _ words: String = ""
+    ) -> Duration {
         guard !text.isEmpty else { return .zero }
-        do throws(FormatError) { return try GoDuration.parse(text) } catch {
+
+        do throws(FormatError) {
+            return try GoDuration.parse(text)
+        } catch {
             refusals.append("failed to parse \(field) \(GoQuote.quote(text))\(words): \(error.message)")
             return .zero
         }

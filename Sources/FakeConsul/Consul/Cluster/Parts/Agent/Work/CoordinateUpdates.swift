@@ -11,7 +11,9 @@ final class CoordinateUpdates {
     /// The last coordinate that the leader accepted.
     private var sent: Coordinate?
 
-    init(of agent: any RunningAgent) { self.agent = agent }
+    init(of agent: any RunningAgent) {
+        self.agent = agent
+    }
 
     /// Schedules the next update for the end of the agent's interval.
     func sendLater() {
@@ -36,7 +38,12 @@ final class CoordinateUpdates {
 
     /// Sends the coordinate again if the catalog has lost it.
     func review(_ catalog: CoordinateTable) {
-        guard let sent, !catalog.of(agent.identity.nodeName).contains(where: { $0.coordinate == sent }) else { return }
+        guard let sent,
+            !catalog.of(agent.identity.nodeName).contains(where: { $0.coordinate == sent })
+        else {
+            return
+        }
+
         self.sent = nil
         sendLater()
     }
@@ -45,7 +52,8 @@ final class CoordinateUpdates {
     /// second (`lib.RateScaledInterval`).
     private var interval: Duration {
         let behavior = agent.configuration.agent
-        let (least, rate) = (behavior.coordinateIntervalMin, behavior.coordinateUpdatesPerSecond)
+        let least = behavior.coordinateIntervalMin
+        let rate = behavior.coordinateUpdatesPerSecond
         guard rate > 1.0 / 86_400 else { return max(least, .seconds(86_400)) }
         let nanoseconds = 1e9 * Double(agent.memberCount) / rate
         return max(least, .nanoseconds(Int64(min(nanoseconds, 1e17))))
@@ -54,6 +62,7 @@ final class CoordinateUpdates {
     private func send() {
         let coordinate = agent.coordinate
         guard sent != coordinate else { return }
+
         agent.send(coordinate) { [unowned self] outcome in
             switch outcome {
             case .success: sent = coordinate

@@ -10,23 +10,33 @@ final class RemoteExec {
     /// The jobs whose commands run.
     private var jobs: [CommandID: RemoteJob] = [:]
 
-    init(of agent: any RunningAgent) { self.agent = agent }
+    init(of agent: any RunningAgent) {
+        self.agent = agent
+    }
 
     var count: Int { jobs.count }
 
-    func runs(_ id: CommandID) -> Bool { jobs[id] != nil }
+    func runs(_ id: CommandID) -> Bool {
+        jobs[id] != nil
+    }
 
     /// Starts the job that a client's event announces, if the agent allows it.
     func begin(_ event: UserEvent) {
         if agent.configuration.agent.disableRemoteExec {
             let values: KeyValuePairs = ["event_name": event.name, "event_id": event.id]
-            return agent.log(.info, AgentLog.Line("agent", "ignoring remote exec event, disabled.", values))
+            return agent.log(
+                .info,
+                AgentLog.Line("agent", "ignoring remote exec event, disabled.", values)
+            )
         }
+
         agent.log(.debug, AgentLog.Line("agent", "received remote exec event", ["id": event.id]))
         do throws(JSONError) {
             let place = try RemoteJob.Place(payload: event.payload ?? [])
             read(RemoteJob(place: place, node: agent.identity.nodeName), .stale)
-        } catch { complain("failed to decode remote exec event", error.message) }
+        } catch {
+            complain("failed to decode remote exec event", error.message)
+        }
     }
 
     private func complain(_ message: String, _ reason: String) {
@@ -35,14 +45,24 @@ final class RemoteExec {
 
     /// Reads the job from any server, or from the leader if that server does not have it yet.
     private func read(_ job: RemoteJob, _ consistency: ConsistencyMode) {
-        agent.readKey(job.key, consistency, "remote exec \(job.place.session)") { [unowned self] outcome in
+        agent.readKey(
+            job.key,
+            consistency,
+            "remote exec \(job.place.session)"
+        ) { [unowned self] outcome in
             switch outcome {
-            case .failure(let error): complain("failed to get remote exec job", error.message)
-            case .success(let document?): accept(job, document)
+            case .failure(let error):
+                complain("failed to get remote exec job", error.message)
+            case .success(let document?):
+                accept(job, document)
             case .success where consistency == .stale:
-                agent.log(.debug, AgentLog.Line("agent", "trying consistent fetch of remote exec job spec"))
+                agent.log(
+                    .debug,
+                    AgentLog.Line("agent", "trying consistent fetch of remote exec job spec")
+                )
                 read(job, .default)
-            case .success: agent.log(.debug, AgentLog.Line("agent", "remote exec aborted, job spec missing"))
+            case .success:
+                agent.log(.debug, AgentLog.Line("agent", "remote exec aborted, job spec missing"))
             }
         }
     }
@@ -50,11 +70,16 @@ final class RemoteExec {
     private func accept(_ job: RemoteJob, _ document: [UInt8]) {
         var job = job
         let command: RemoteCommand
-        do throws(JSONError) { command = try job.read(document) } catch {
+        do throws(JSONError) {
+            command = try job.read(document)
+        } catch {
             return complain("failed to decode remote exec spec", error.message)
         }
+
         write("ack", [], of: job) { [unowned self, job] failure in
-            if let failure { return complain("failed to ack remote exec job", failure) }
+            if let failure {
+                return complain("failed to ack remote exec job", failure)
+            }
             start(command, of: job)
         }
     }
@@ -65,6 +90,7 @@ final class RemoteExec {
             complain("failed to start remote exec", "too many commands are running")
             return writeExit(Self.failed, of: job)
         }
+
         jobs[id] = job
         startHeartbeat(of: id)
     }
@@ -72,17 +98,23 @@ final class RemoteExec {
     /// Handles the shell's report about a command. Does nothing if the command has ended.
     func reported(_ id: CommandID, _ news: CommandNews) {
         switch news {
-        case .output(let piece): writeOutput(piece, of: id)
-        case .exit(let status): end(id, status)
+        case .output(let piece):
+            writeOutput(piece, of: id)
+        case .exit(let status):
+            end(id, status)
         case .failed(let reason):
-            if jobs[id] != nil { complain("failed to start remote exec", reason) }
+            if jobs[id] != nil {
+                complain("failed to start remote exec", reason)
+            }
             end(id, Self.failed)
         }
     }
 
     /// Kills all commands, because the agent's process has ended.
     func end() {
-        for id in jobs.keys.sorted(by: { $0.number < $1.number }) { agent.order(.kill, to: id) }
+        for id in jobs.keys.sorted(by: { $0.number < $1.number }) {
+            agent.order(.kill, to: id)
+        }
         jobs = [:]
     }
 
@@ -92,41 +124,58 @@ final class RemoteExec {
         jobs[id]?.timer = agent.later(job.heartbeat) { [unowned self] in writeOutput([], of: id) }
     }
 
-    private func stopHeartbeat(of id: CommandID) { if let timer = jobs[id]?.timer.take() { agent.cancel(timer) } }
+    private func stopHeartbeat(of id: CommandID) {
+        if let timer = jobs[id]?.timer.take() {
+            agent.cancel(timer)
+        }
+    }
 
     /// Writes the next key of output. An empty one says that the command still runs.
     private func writeOutput(_ piece: [UInt8], of id: CommandID) {
         stopHeartbeat(of: id)
         guard let job = jobs[id] else { return }
+
         jobs[id]?.outputCount += 1
         let number = String(job.outputCount, radix: 16)
         let name = "out/" + String(repeating: "0", count: max(0, 5 - number.count)) + number
         write(name, piece, of: job) { [unowned self] failure in
             guard jobs[id] != nil else { return }
+
             if let failure {
                 complain("failed to write output for remote exec job", failure)
                 agent.order(.kill, to: id)
                 return end(id, Self.failed)
             }
-            if !piece.isEmpty { agent.order(.goOn, to: id) }
+
+            if !piece.isEmpty {
+                agent.order(.goOn, to: id)
+            }
+
             startHeartbeat(of: id)
         }
     }
 
     private func end(_ id: CommandID, _ status: Int32) {
         stopHeartbeat(of: id)
-        if let job = jobs.removeValue(forKey: id) { writeExit(status, of: job) }
+        if let job = jobs.removeValue(forKey: id) {
+            writeExit(status, of: job)
+        }
     }
 
     private func writeExit(_ status: Int32, of job: RemoteJob) {
         write("exit", Array(String(status).utf8), of: job) { [unowned self] failure in
-            if let failure { complain("failed to write exit code for remote exec job", failure) }
+            if let failure {
+                complain("failed to write exit code for remote exec job", failure)
+            }
         }
     }
 
     /// Writes a key that belongs to the client's session. Calls `proceed` with the error, or with nil.
     private func write(
-        _ name: String, _ value: [UInt8], of job: RemoteJob, then proceed: @escaping (_ failure: String?) -> Void
+        _ name: String,
+        _ value: [UInt8],
+        of job: RemoteJob,
+        then proceed: @escaping (_ failure: String?) -> Void
     ) {
         var pair = KVPair(key: job.answerKey(name))
         pair.value = value
@@ -175,7 +224,9 @@ struct RemoteJob {
     var key: KVKey { key(["job"]) }
 
     /// The key for a part of the agent's answer: `ack`, `out/00000`, `exit`.
-    func answerKey(_ name: String) -> KVKey { key([node, name]) }
+    func answerKey(_ name: String) -> KVKey {
+        key([node, name])
+    }
 
     /// Joins names as Go's `path.Join` does.
     private func key(_ names: [String]) -> KVKey {
@@ -188,14 +239,18 @@ struct RemoteJob {
     mutating func read(_ document: [UInt8]) throws(JSONError) -> RemoteCommand {
         let shape = JSONStruct.plain("agent.remoteExecSpec", unknownFields: .ignored)
         var wait: Int64 = 0
-        let command = try JSONObjectReader.read(JSONParser.parse(document, .whole), shape, refusesUnknown: false) {
-            object -> RemoteCommand in
+        let command = try JSONObjectReader.read(
+            JSONParser.parse(document, .whole),
+            shape,
+            refusesUnknown: false
+        ) { object -> RemoteCommand in
             let line = object.string("Command")
             let arguments = object.strings("Args") ?? []
             let script = object.bytes("Script") ?? []
             wait = object.int64("Wait")
             return !arguments.isEmpty ? .program(arguments) : !script.isEmpty ? .script(script) : .line(line)
         }
+
         heartbeat = max(.nanoseconds(wait), Self.shortestHeartbeat)
         return command
     }
@@ -204,7 +259,11 @@ struct RemoteJob {
 extension RemoteJob.Place {
     init(payload: [UInt8]) throws(JSONError) {
         let shape = JSONStruct.plain("agent.remoteExecEvent", unknownFields: .ignored)
-        self = try JSONObjectReader.read(JSONParser.parse(payload, .whole), shape, refusesUnknown: false) {
+        self = try JSONObjectReader.read(
+            JSONParser.parse(payload, .whole),
+            shape,
+            refusesUnknown: false
+        ) {
             RemoteJob.Place(prefix: $0.string("Prefix"), session: $0.string("Session"))
         }
     }

@@ -9,7 +9,8 @@ protocol RunningAgent: AnyObject {
     var configuration: AgentConfiguration { get }
     var random: RandomStreams { get set }
 
-    @discardableResult func later(_ delay: Duration, _ work: @escaping () -> Void) -> EventID
+    @discardableResult
+    func later(_ delay: Duration, _ work: @escaping () -> Void) -> EventID
     func cancel(_ event: EventID)
     func log(_ level: LogLevel, _ line: AgentLog.Line)
 
@@ -17,7 +18,12 @@ protocol RunningAgent: AnyObject {
 
     /// Reads a key's value with the agent's own token; nil if there is no such key.
     func readKey(
-        _ key: KVKey, _ consistency: ConsistencyMode, _ purpose: String, _ completed: @escaping Completion<[UInt8]?>)
+        _ key: KVKey,
+        _ consistency: ConsistencyMode,
+        _ purpose: String,
+        _ completed: @escaping Completion<[UInt8]?>
+    )
+
     /// Has the leader write a command with the agent's own token.
     func write(_ command: Command, _ completed: @escaping Completion<CommandResult>)
 
