@@ -16,7 +16,7 @@ struct FakeConsulFaultsTests {
         let crash = try await consul.inject(.crash(.leader), for: .seconds(30))
         await expectEqual(consul.cluster.agents.map(\.process), [.dead])
         await expectEqual(consul.faults.map(\.id), [crash.id])
-        await expectEqual(crash.state.agents.count, 1)
+        expectEqual(crash.state.agents.count, 1)
 
         await crash.undo()
         await expectEqual(consul.cluster.agents.map(\.process), [.running])

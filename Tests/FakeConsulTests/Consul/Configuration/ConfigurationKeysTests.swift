@@ -64,7 +64,7 @@ struct ConfigurationKeysTests {
         if ProcessInfo.processInfo.environment["UPDATE_DOCUMENTS"] != nil {
             try String(wanted).write(to: url, atomically: true, encoding: .utf8)
         } else {
-            expectEqual(page, wanted, "run UPDATE_DOCUMENTS=1 swift test --filter settingsWithoutEffect")
+            expect(page == wanted, "run UPDATE_DOCUMENTS=1 swift test --filter settingsWithoutEffect")
         }
     }
 

@@ -29,7 +29,7 @@ struct KVKeyTests {
         let b = KVKey(shared + [2, 7, 7, 7, 7, 7, 7, 7, 7, 7])
         expectEqual(a.commonPrefixLength(with: b), length)
         expectEqual(KVKey(shared).commonPrefixLength(with: a), length)
-        expect(a, hasPrefix: KVKey(shared))
+        expect(a.hasPrefix(KVKey(shared)))
         expect(!KVKey(shared).hasPrefix(a))
         expectLessThan(a, b)
     }

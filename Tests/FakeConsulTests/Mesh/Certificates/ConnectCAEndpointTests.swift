@@ -132,9 +132,9 @@ struct ConnectCAEndpointTests {
     @Test func withoutConnect_allIsRefused() throws {
         let world = try TestWorld(json: #"{"connect":{"enabled":false}}"#)
         let refusal = (500, "Connect must be enabled in order to use this endpoint")
-        expectEqual(world.text("GET", "/v1/connect/ca/roots"), refusal)
-        expectEqual(world.text("GET", "/v1/connect/ca/configuration"), refusal)
-        expectEqual(world.text("PUT", "/v1/connect/ca/configuration", "{}"), refusal)
+        expect(world.text("GET", "/v1/connect/ca/roots") == refusal)
+        expect(world.text("GET", "/v1/connect/ca/configuration") == refusal)
+        expect(world.text("PUT", "/v1/connect/ca/configuration", "{}") == refusal)
     }
 }
 

@@ -141,9 +141,8 @@ struct MatrixScene {
             }
         }
 
-        expectEqual(
-            answer.status,
-            cell.status,
+        expect(
+            answer.status == cell.status,
             "status \(answer.status), not \(cell.status): \(answer.text.prefix(120))"
         )
 
@@ -157,7 +156,7 @@ struct MatrixScene {
         expect(hold.contains(answer.seconds), "after \(answer.seconds) s, not \(hold)")
 
         if let known = cell.knownLeader {
-            expectEqual(answer.header("X-Consul-Knownleader"), known, "KL is not \(known)")
+            expect(answer.header("X-Consul-Knownleader") == known, "KL is not \(known)")
         }
 
         if let contact = cell.lastContact {
@@ -167,12 +166,12 @@ struct MatrixScene {
         }
 
         if let cache = cell.cache, !racingTargets.contains(row.target) {
-            expectEqual(answer.header("X-Cache"), cache, "X-Cache is not \(cache)")
+            expect(answer.header("X-Cache") == cache, "X-Cache is not \(cache)")
         }
 
         switch cell.body {
-        case "leader"?: expectEqual(answer.text, "\"\(leaderAddress)\"", "body \(answer.text)")
-        case let body?: expectEqual(answer.text, body, "body \(answer.text)")
+        case "leader"?: expect(answer.text == "\"\(leaderAddress)\"", "body \(answer.text)")
+        case let body?: expect(answer.text == body, "body \(answer.text)")
         case nil: break
         }
 

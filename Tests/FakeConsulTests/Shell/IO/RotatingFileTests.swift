@@ -34,7 +34,7 @@ struct RotatingFileTests {
         let file = try RotatingFile(folder.path + path, RotatingFile.Limits()) { Instant(nanoseconds: 1_000) }
         try file.write([line("one")])
         try expectEqual(names(), [name])
-        try expectEqual(content(name), "one\n")
+        expectEqual(content(name), "one\n")
         expectEqual(folder.permissions(of: name).map { $0 & 0o777 }, 0o640)
     }
 
